@@ -1,17 +1,20 @@
 //! `cargo xtask lint`: the static checks, cheapest first.
 
+mod javascript;
+mod python;
+
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Result;
 
 use crate::cargo::{DENY_WARNINGS, cargo, files_in, in_workspace, root};
-use crate::set_up::{BOT_PACKAGE, add_component, add_target, python, tool};
-use crate::steps::{heading, step, timed};
-use crate::system::DESKTOP;
+use crate::set_up::{BARE_METAL, add_board_target, add_component, add_target, installed_tool, python, tool};
+use crate::steps::{step, timed};
+use crate::system::{DESKTOP, GETTEXT};
 use crate::{docs, firmware, po, size, test, tidy, web};
 
-/// A version that conda-forge has, so that CI need not compile it.
-const CARGO_DENY: &str = "0.19.0";
+const CARGO_DENY: &str = "0.22.3";
 
 /// The spell checker, whose makers publish it as a Python package.
 const TYPOS: &str = "typos==1.54.1";
@@ -21,17 +24,29 @@ const ZIG: &str = "ziglang==0.17.1";
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Also check rustdoc, the package of wire, the firmware, macOS and Windows. This takes three times as long
+    /// Also check advisories, rustdoc, the package of wire, the firmware, macOS and Windows. This takes three times as long
     #[arg(long)]
     all: bool,
+    /// Check only JavaScript and Python
+    #[arg(long, conflicts_with = "all")]
+    scripts: bool,
+    /// Only install the tools
+    #[arg(long, conflicts_with_all = ["all", "scripts"])]
+    prepare: bool,
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    heading("set-up");
-    for component in ["rustfmt", "clippy"] {
-        add_component(component)?;
+    let python = python::Linters::install()?;
+    let javascript = javascript::Linters::install()?;
+    let check_scripts = || python.run().and_then(|()| javascript.run());
+    if args.scripts {
+        return check_scripts();
     }
-    DESKTOP.require()?;
+    install_rust_tools()?;
+    let typos = install_typos()?;
+    if args.prepare {
+        return Ok(());
+    }
 
     step("format", cargo().args(["fmt", "--all", "--check"]))?;
     if Command::new("actionlint").arg("--version").output().is_ok() {
@@ -40,18 +55,15 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     } else {
         println!("   the workflows are not checked, because actionlint is not installed");
     }
-    heading("tidy");
-    tidy::run()?;
-    test::check_features_are_shared()?;
-    heading("links");
-    docs::lint()?;
-    spelling()?;
+    timed("tidy", || tidy::run().and_then(|()| test::check_features_are_shared()))?;
+    timed("links", docs::lint)?;
+    step("spelling", &mut in_workspace(Command::new(typos)))?;
+    check_scripts()?;
     po::run(&["--check"])?;
-    bot_package()?;
     step("clippy", cargo().args(["clippy", "--workspace", "--all-targets", "--locked", DENY_WARNINGS]))?;
     firmware::wire_without_std()?;
     web::lint()?;
-    dependencies()?;
+    dependencies(args)?;
 
     if args.all {
         documentation()?;
@@ -64,21 +76,20 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     Ok(())
 }
 
-/// Checks code and documentation for known misspellings. `typos.toml` lists the exceptions.
-fn spelling() -> Result<()> {
-    let typos = python(&[TYPOS])?.with_file_name("typos");
-    step("spelling", &mut in_workspace(Command::new(typos)))
+/// Installs what the checks of Rust code need, apart from those of `--all`.
+fn install_rust_tools() -> Result<()> {
+    for component in ["rustfmt", "clippy"] {
+        add_component(component)?;
+    }
+    add_target(web::WASM)?;
+    add_board_target(BARE_METAL)?;
+    DESKTOP.require()?;
+    GETTEXT.require()
 }
 
-fn bot_package() -> Result<()> {
-    // The package runs on Python 3.9, for which mypy 2 cannot check.
-    let interpreter = python(&["ruff==0.17.9", "mypy==1.20.2"])?;
-    // The tests install the package's extras in the same environment. Their code is not valid in Python 3.9.
-    let mypy = "mypy --strict --python-version=3.9 --no-site-packages --cache-dir=/dev/null";
-    for check in ["ruff format --check --no-cache", "ruff check --no-cache", mypy] {
-        step(check, in_workspace(Command::new(&interpreter)).arg("-m").args(check.split(' ')).arg(BOT_PACKAGE))?;
-    }
-    Ok(())
+/// Installs the spell checker, and returns its path. `typos.toml` lists its exceptions.
+fn install_typos() -> Result<PathBuf> {
+    Ok(python(&[TYPOS])?.with_file_name("typos"))
 }
 
 fn documentation() -> Result<()> {
@@ -121,26 +132,48 @@ fn without_fltk<'c>(cargo: &'c mut Command, target: &str) -> &'c mut Command {
 }
 
 /// Checks the dependencies of both workspaces against `deny.toml`.
-fn dependencies() -> Result<()> {
-    let program = tool("cargo-deny", CARGO_DENY, &["--version"])?;
-    let deny = || {
-        let mut deny = in_workspace(Command::new(&program));
-        deny.args(["--workspace", "--all-features"]);
-        deny
+fn dependencies(args: &Args) -> Result<()> {
+    if args.all {
+        let program = tool("cargo-deny", CARGO_DENY, &["--version"])?;
+        licences(&program)?;
+        return advisories(&program);
+    }
+    // Compiling it takes two minutes of CPU time, and conda-forge has only an old version.
+    let Some(program) = installed_tool("cargo-deny", CARGO_DENY, &["--version"]) else {
+        println!(
+            "   the licences are not checked, because cargo-deny {CARGO_DENY} is not installed; --all installs it"
+        );
+        return Ok(());
     };
-    let check = |title: &str, what: &[&str]| {
-        step(title, deny().arg("check").args(what))?;
-        let mut browser = deny();
-        browser.args(["--manifest-path", web::MANIFEST, "--target", web::WASM, "check"]);
-        step(&format!("{title} of the browser client"), browser.args(what))
-    };
-    check("licences, bans and sources", &["--hide-inclusion-graph", "bans", "licenses", "sources"])?;
+    licences(&program)
+}
+
+fn licences(program: &Path) -> Result<()> {
+    deny_check(program, "licences, bans and sources", &["--hide-inclusion-graph", "bans", "licenses", "sources"])
+}
+
+/// A new advisory fails a commit that has passed before, so this check is not for every push.
+fn advisories(program: &Path) -> Result<()> {
     // The advisory database is on GitHub, and the machine may be offline.
-    match step("advisory database", deny().args(["fetch", "db"])) {
-        Ok(()) => check("advisories", &["advisories"]),
+    match step("advisory database", deny(program).args(["fetch", "db"])) {
+        Ok(()) => deny_check(program, "advisories", &["advisories"]),
         Err(error) => {
             println!("   advisories not checked: {error:#}");
             Ok(())
         }
     }
+}
+
+/// Runs `cargo deny check` on both workspaces.
+fn deny_check(program: &Path, title: &str, args: &[&str]) -> Result<()> {
+    step(title, deny(program).arg("check").args(args))?;
+    let mut browser = deny(program);
+    browser.args(["--manifest-path", web::MANIFEST, "--target", web::WASM, "check"]);
+    step(&format!("{title} of the browser client"), browser.args(args))
+}
+
+fn deny(program: &Path) -> Command {
+    let mut deny = in_workspace(Command::new(program));
+    deny.args(["--workspace", "--all-features"]);
+    deny
 }

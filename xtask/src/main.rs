@@ -83,7 +83,7 @@ enum Task {
     Docs,
     /// Run the tests that need only Rust and a C compiler, or with --all every test
     Test(test::Args),
-    /// Run rustfmt, tidy, clippy, cargo-deny and the other static checks
+    /// Run rustfmt, tidy, clippy, Biome, ruff and the other static checks
     Lint(lint::Args),
     /// Run the tests and report which lines they reach
     Coverage(test::Args),

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use crate::cargo::{cargo, root, target_dir};
 use crate::steps::{output, step};
@@ -11,6 +11,9 @@ use crate::system::{BOARDS, PYTHON};
 
 /// The microcontroller that `wire` is built for: a Cortex-M4F, without an operating system.
 pub(crate) const BARE_METAL: &str = "thumbv7em-none-eabihf";
+
+/// The oldest Node.js that runs the browser tests and the checks of JavaScript.
+const NODE_JS: &str = "26";
 
 /// Packages that the tests with clients in Python import.
 pub(crate) const GRPC_PACKAGES: [&str; 4] =
@@ -34,20 +37,25 @@ pub(crate) fn boards() -> Result<()> {
 /// Returns the path of a cargo tool. One on the search path is used if it is at least this version; otherwise this version
 /// is installed below `target/tools`. `ask` holds the arguments that make the tool print its version.
 pub(crate) fn tool(name: &str, version: &str, ask: &[&str]) -> Result<PathBuf> {
-    let is_usable = |program: &Path| is_at_least(program, version, ask);
-    if is_usable(Path::new(name)) {
-        return Ok(name.into());
+    if let Some(program) = installed_tool(name, version, ask) {
+        return Ok(program);
     }
-    let tools = target_dir().join("tools");
-    let program = tools.join("bin").join(name);
-    if !is_usable(&program) {
-        let mut install = cargo();
-        install.args(["install", name, "--locked", "--force", "--version"]).arg(format!("={version}"));
-        // Without optimisation the tool is built faster, and it runs only a few times.
-        install.arg("--debug").arg("--root").arg(&tools);
-        step(&format!("{name} {version}"), &mut install)?;
-    }
-    Ok(program)
+    let mut install = cargo();
+    install.args(["install", name, "--locked", "--force", "--version"]).arg(format!("={version}"));
+    // Without optimisation the tool is built faster, and it runs only a few times.
+    install.arg("--debug").arg("--root").arg(tools_dir());
+    step(&format!("{name} {version}"), &mut install)?;
+    Ok(tools_dir().join("bin").join(name))
+}
+
+/// Like [`tool`], but installs nothing.
+pub(crate) fn installed_tool(name: &str, version: &str, ask: &[&str]) -> Option<PathBuf> {
+    let candidates = [PathBuf::from(name), tools_dir().join("bin").join(name)];
+    candidates.into_iter().find(|program| is_at_least(program, version, ask))
+}
+
+fn tools_dir() -> PathBuf {
+    target_dir().join("tools")
 }
 
 /// Whether a program is installed in this version or a later one.
@@ -78,22 +86,52 @@ pub(crate) fn python_in(directory: &str, packages: &[&str]) -> Result<PathBuf> {
         PYTHON.require()?;
         step("Python", Command::new("python3").args(["-m", "venv", "--clear"]).arg(&home))?;
     }
-    // Compiling a package would take longer than the tests are worth.
-    let mut install = Command::new(&interpreter);
-    install.args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--only-binary", ":all:"]);
-    step("Python packages", install.args(packages).current_dir(root()))?;
+    pip_install(&interpreter, packages)?;
     Ok(interpreter)
+}
+
+/// Installs packages in the environment of this interpreter.
+pub(crate) fn pip_install(interpreter: &Path, packages: &[&str]) -> Result<()> {
+    // Compiling a package would take longer than the tests are worth.
+    let mut install = Command::new(interpreter);
+    install.args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--only-binary", ":all:"]);
+    step("Python packages", install.args(packages).current_dir(root()))
+}
+
+/// Installs the packages of the `package-lock.json` in a directory.
+///
+/// # Errors
+/// When Node.js is missing or too old, as that of Debian is, or when npm fails.
+pub(crate) fn npm_packages(directory: &Path) -> Result<()> {
+    ensure!(
+        is_at_least(Path::new("node"), NODE_JS, &["--version"]),
+        "this command needs Node.js {NODE_JS} or later as `node` on the PATH: https://nodejs.org"
+    );
+    let mut install = Command::new("npm");
+    install.args(["ci", "--prefer-offline", "--no-audit", "--no-fund"]).current_dir(directory);
+    step("npm packages", &mut install)
 }
 
 /// Installs a program of conda-forge as `target/NAME/bin/NAME`, if this machine has conda. Otherwise the test that needs the
 /// program says how to provide it.
 pub(crate) fn try_conda(name: &str) {
-    let prefix = target_dir().join(name);
-    for conda in ["micromamba", "conda"].into_iter().filter(|_| !prefix.join("bin").join(name).exists()) {
+    try_conda_in(name, name, name);
+}
+
+/// Installs one version of a program of conda-forge in `target/NAME-VERSION`. Returns its path, unless that fails.
+pub(crate) fn try_conda_version(name: &str, version: &str) -> Option<PathBuf> {
+    try_conda_in(&format!("{name}-{version}"), &format!("{name}={version}"), name)
+}
+
+fn try_conda_in(directory: &str, package: &str, name: &str) -> Option<PathBuf> {
+    let prefix = target_dir().join(directory);
+    let program = prefix.join("bin").join(name);
+    for conda in ["micromamba", "conda"].into_iter().filter(|_| !program.exists()) {
         let mut create = Command::new(conda);
-        create.args(["create", "--yes", "--quiet", "--channel", "conda-forge", name, "--prefix"]).arg(&prefix);
+        create.args(["create", "--yes", "--quiet", "--channel", "conda-forge", package, "--prefix"]).arg(&prefix);
         let _ = create.status();
     }
+    program.exists().then_some(program)
 }
 
 /// Installs a target with rustup, unless it is installed already.

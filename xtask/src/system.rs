@@ -4,8 +4,11 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, bail, ensure};
+
+use crate::steps::timed;
 
 /// A check that a part of the system is installed.
 #[derive(Debug, Clone, Copy)]
@@ -90,14 +93,21 @@ pub(crate) const ACCESSIBILITY: Needs = Needs {
     ],
 };
 
+const CHROMIUM: (Probe, &str) = (Probe::ProgramOrVariable("chromium", "SAMIRA_TEST_CHROMIUM"), "chromium");
+const FIREFOX: (Probe, &str) = (Probe::ProgramOrVariable("firefox-esr", "SAMIRA_TEST_FIREFOX"), "firefox-esr");
+
+/// The part of [`BROWSERS`] that the suite `browser` uses.
+pub(crate) const EVERYDAY_BROWSERS: Needs =
+    Needs { who: "the everyday browser tests need", parts: &[CHROMIUM, FIREFOX] };
+
 /// Three browsers. WebKit needs a virtual X server, and GStreamer to record and play.
 /// The other tools install, read and forge certificates, and build a network with reverse proxies, an ACME server,
 /// a TURN relay and two directories.
 pub(crate) const BROWSERS: Needs = Needs {
     who: "the browser tests need",
     parts: &[
-        (Probe::ProgramOrVariable("chromium", "SAMIRA_TEST_CHROMIUM"), "chromium"),
-        (Probe::ProgramOrVariable("firefox-esr", "SAMIRA_TEST_FIREFOX"), "firefox-esr"),
+        CHROMIUM,
+        FIREFOX,
         (Probe::ProgramOrVariable("WebKitWebDriver", "SAMIRA_TEST_WEBKIT_DRIVER"), "webkit2gtk-driver"),
         (Probe::Program("Xvfb"), "xvfb"),
         (Probe::File("/usr/share/doc/gstreamer1.0-plugins-good"), "gstreamer1.0-plugins-good"),
@@ -300,18 +310,25 @@ impl Needs {
             names.join(", "),
             packages.join(" ")
         );
-        println!("   {} {}", self.who, packages.join(" "));
-        // A fresh machine has no package lists, or old ones. Those may offer a Firefox that is too old for Playwright. If the
-        // update fails, the installation may still work.
-        apt_get(&["update", "--quiet=2"])?;
-        let options = ["install", "--yes", "--quiet=2", "--no-install-recommends"];
-        let is_installed = apt_get(&[&options[..], &WITHOUT_SERVICES, &packages].concat())?;
+        let is_installed = timed(&format!("{} {}", self.who, packages.join(" ")), || install(&packages))?;
         ensure!(is_installed, "apt-get install {} failed", packages.join(" "));
         match self.missing() {
             None => Ok(()),
             Some((names, _)) => bail!("{} are installed, and {} still missing", packages.join(" "), names.join(", ")),
         }
     }
+}
+
+/// Installs Debian packages. Returns whether that succeeded.
+fn install(packages: &[&str]) -> Result<bool> {
+    static HAS_UPDATED: AtomicBool = AtomicBool::new(false);
+    // A fresh machine has no package lists, or old ones. Those may offer a Firefox that is too old for Playwright. If the
+    // update fails, the installation may still work.
+    if !HAS_UPDATED.swap(true, Ordering::Relaxed) {
+        apt_get(&["update", "--quiet=2"])?;
+    }
+    let options = ["install", "--yes", "--quiet=2", "--no-install-recommends"];
+    apt_get(&[&options[..], &WITHOUT_SERVICES, packages].concat())
 }
 
 /// Runs `apt-get` and shows its output. Returns whether it succeeded.

@@ -9,9 +9,9 @@ use rig::child::die_with_parent;
 
 use crate::cargo::{Background, DENY_WARNINGS, Profile, build_binary, cargo, files_in, root, target_dir};
 use crate::po;
-use crate::set_up::{add_target, is_at_least, try_conda};
+use crate::set_up::{add_target, npm_packages, try_conda};
 use crate::steps::step;
-use crate::system::{BROWSERS, DESKTOP, ESBUILD, SCREEN};
+use crate::system::{BROWSERS, DESKTOP, ESBUILD, EVERYDAY_BROWSERS, SCREEN};
 
 /// The target of the browser client.
 pub(crate) const WASM: &str = "wasm32-unknown-unknown";
@@ -22,9 +22,6 @@ pub(crate) const MANIFEST: &str = "client-fltk/web/Cargo.toml";
 /// Adds the test suite of the stores to the module, so that a browser test can run it on IndexedDB.
 const TEST_FEATURES: [&str; 1] = ["--features=web-worker/store-suite"];
 
-/// The oldest Node.js that runs the tests.
-const NODE_JS: &str = "26";
-
 /// Ends the name of each test file.
 const TEST_SUFFIX: &str = ".test.js";
 
@@ -32,8 +29,8 @@ const TEST_SUFFIX: &str = ".test.js";
 const TEST_CONCURRENCY: &str = "--test-concurrency=2";
 
 /// The test files of the suite `browser`. All others belong to `browser-extended`.
-const EVERYDAY_TESTS: [&str; 9] =
-    ["conversation", "firefox", "input", "interop", "messaging", "slow_link", "storage", "tabs", "workday"];
+const EVERYDAY_TESTS: [&str; 8] =
+    ["conversation", "firefox", "input", "interop", "messaging", "storage", "tabs", "workday"];
 
 /// How the page is built.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -177,23 +174,23 @@ fn tests_dir() -> PathBuf {
 /// # Errors
 /// When Node.js is missing or too old, as that of Debian is, or when npm fails.
 pub(crate) fn install_packages() -> Result<()> {
-    ensure!(
-        is_at_least(Path::new("node"), NODE_JS, &["--version"]),
-        "the browser tests need Node.js {NODE_JS} or later as `node` on the PATH: https://nodejs.org"
-    );
-    step(
-        "npm packages",
-        Command::new("npm").args(["ci", "--prefer-offline", "--no-audit", "--no-fund"]).current_dir(tests_dir()),
-    )
+    npm_packages(&tests_dir())
 }
 
-/// Installs what the tests need. One of them chats with the desktop client.
+/// Installs what the suite `browser` needs. One of its tests chats with the desktop client.
+pub(crate) fn prepare_everyday_tests() -> Result<()> {
+    [EVERYDAY_BROWSERS, DESKTOP, SCREEN].iter().try_for_each(|needs| needs.require())?;
+    PageProfile::Quick.require_tools()?;
+    install_packages()
+}
+
+/// Installs what any of the tests needs.
 pub(crate) fn prepare_tests() -> Result<()> {
-    [BROWSERS, DESKTOP, SCREEN].iter().try_for_each(|needs| needs.require())?;
+    BROWSERS.require()?;
     PageProfile::Release.require_tools()?;
     // Debian 12 has no ntfy.
     try_conda("ntfy");
-    install_packages()
+    prepare_everyday_tests()
 }
 
 /// Runs the test files whose names contain one of the `filters`, or all. Call [`prepare_tests`] first.
@@ -207,7 +204,7 @@ fn test(profile: PageProfile, filters: &[String]) -> Result<()> {
     run_tests(profile, &tests)
 }
 
-/// Runs the suite `browser`. Call [`prepare_tests`] first.
+/// Runs the suite `browser`. Call [`prepare_everyday_tests`] first.
 pub(crate) fn test_everyday(profile: PageProfile) -> Result<()> {
     let tests = test_files(|name| EVERYDAY_TESTS.contains(&name))?;
     ensure!(tests.len() == EVERYDAY_TESTS.len(), "tests/web lacks one of {EVERYDAY_TESTS:?}");

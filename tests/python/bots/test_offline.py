@@ -67,10 +67,10 @@ class Manual(unittest.TestCase):
         self.assertFalse(welcome.mentions_everyone)
 
     def test_an_empty_variable_counts_as_unset(self):
-        commands = [
-            [sys.executable, "-B", EXAMPLES / "poll.py"],
-            [Path(sys.executable).with_name("samira-mcp"), "bot", "--state", "mcp.state"],
-        ]
+        commands = [[sys.executable, "-B", EXAMPLES / "poll.py"]]
+        # The lints run this file on Python 3.9, where `samira-mcp` does not start.
+        if sys.version_info >= (3, 11):
+            commands.append([Path(sys.executable).with_name("samira-mcp"), "bot", "--state", "mcp.state"])
         complete = {"SAMIRA_CONNECT": "samira://localhost#" + "a" * 26, "SAMIRA_PASSWORD": "token"}
         for command in commands:
             for variable in complete:

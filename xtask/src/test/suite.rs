@@ -18,8 +18,6 @@ pub(super) enum Suite {
     Core,
     /// Slow tests that go through every fsync, every dialect or every line
     Exhaustive,
-    /// The randomised tests of core, with a seed that changes with each commit
-    FreshSeeds,
     /// The desktop client on a virtual display
     Desktop,
     /// The clients for Windows, under Wine
@@ -36,8 +34,10 @@ pub(super) enum Suite {
     Browser,
     /// All other features of the browser client, with real CAs, proxies, directories and push services
     BrowserExtended,
-    /// Whole clusters in the deterministic simulator
+    /// Whole clusters in the deterministic simulator: its regression plans
     Simulator,
+    /// The simulator and the randomised tests of core, with seeds that change with each commit
+    FreshSeeds,
     /// An upgrade from the previous release, and its servers and clients beside this build
     Compatibility,
 }
@@ -95,7 +95,8 @@ impl Suite {
                 try_conda("grpcurl");
                 python(&[&GRPC_PACKAGES[..], &BOT_EXTRAS, &[BOT_PACKAGE]].concat()).map(drop)
             }
-            Self::Browser | Self::BrowserExtended => web::prepare_tests(),
+            Self::Browser => web::prepare_everyday_tests(),
+            Self::BrowserExtended => web::prepare_tests(),
             Self::Compatibility => previous_release::prepare(),
         }
     }
