@@ -1,4 +1,5 @@
-# Runs the checks that would make every push too slow: rustdoc, other platforms, load, most browser tests, and the previous release.
+# Runs every check, with those that are too slow for each push and those whose result can change without a change of the code:
+# fresh seeds and advisories.
 name: Nightly
 
 on:
@@ -18,11 +19,11 @@ jobs:
       image: rust:1.100-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           # The previous release is built from the history.
           fetch-depth: 0
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version-file: tests/web/package.json
       # Git and Firefox refuse directories that belong to another user.

@@ -2,17 +2,18 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 use anyhow::Result;
 
 use crate::cargo::{Background, ForwardedArgs, built, cargo, files_in, root};
-use crate::steps;
+use crate::steps::{self, timed};
 
-/// Seeds that `cargo xtask test --all` tries for the first time on each commit.
+/// Seeds that the suite `fresh-seeds` tries for the first time on each commit.
 const FRESH_SEEDS: &str = "100";
 
-/// Seeds that run twice there, and must give the same trace.
+/// Seeds that run twice in the suite `simulator`, and must give the same trace.
 const REPEATED_SEEDS: &str = "10";
 
 /// Seeds under which a kept plan runs, from its own on. A change of the code may move the times, so one is not enough.
@@ -35,27 +36,49 @@ pub(crate) fn build_early() -> Background {
     Background::start(cargo().args(BUILD))
 }
 
-/// Runs the regression plans, checks that the simulator is deterministic, and tries new seeds.
+/// Runs the regression plans, and checks that the simulator is deterministic. All seeds are fixed.
 pub(crate) fn test() -> Result<()> {
-    let sim = build(cargo())?;
-    let run = |name: &str, args: &[&str]| {
-        let report = steps::output(Command::new(&sim).args(args))?;
-        println!("{name}: {}", report.lines().last().unwrap_or_default());
+    let sim = build_for_tests()?;
+    let plans = files_in(&regressions())?;
+    timed("regression plans", || run_plans(&sim, &plans))?;
+    timed("determinism", || {
+        check(&sim, "a seed gives one trace", &["--seed", "0", "--seeds", REPEATED_SEEDS, "--twice"])
+    })
+}
+
+/// Tries seeds from [`fresh_seed`] on.
+pub(crate) fn test_fresh_seeds() -> Result<()> {
+    let sim = build_for_tests()?;
+    let first = fresh_seed().to_string();
+    timed("fresh seeds in the simulator", || check(&sim, "fresh seeds", &["--seed", &first, "--seeds", FRESH_SEEDS]))
+}
+
+fn build_for_tests() -> Result<PathBuf> {
+    timed("build of the simulator", || build(cargo()))
+}
+
+/// Runs two plans at a time, because the few seeds of one keep only one core busy.
+fn run_plans(sim: &Path, plans: &[PathBuf]) -> Result<()> {
+    let seeds = REGRESSION_SEEDS.to_string();
+    let next = AtomicUsize::new(0);
+    let work = || {
+        while let Some(plan) = plans.get(next.fetch_add(1, Ordering::Relaxed)) {
+            check(sim, &title(plan), &["--regression", "--seeds", &seeds, "--plan", &plan.to_string_lossy()])?;
+        }
         anyhow::Ok(())
     };
-    let run_plans = || {
-        let seeds = REGRESSION_SEEDS.to_string();
-        let run_plan =
-            |plan: &PathBuf| run(&title(plan), &["--regression", "--seeds", &seeds, "--plan", &plan.to_string_lossy()]);
-        files_in(&regressions())?.iter().try_for_each(run_plan)
-    };
     thread::scope(|scope| {
-        // The few seeds of a plan keep only one core busy.
-        let plans = scope.spawn(run_plans);
-        run("a seed gives one trace", &["--seed", "0", "--seeds", REPEATED_SEEDS, "--twice"])?;
-        run("fresh seeds", &["--seed", &fresh_seed().to_string(), "--seeds", FRESH_SEEDS])?;
-        plans.join().expect("running a plan does not panic")
+        let other = scope.spawn(work);
+        work()?;
+        other.join().expect("running a plan does not panic")
     })
+}
+
+/// Runs the simulator, and prints the last line of its report after `name`.
+fn check(sim: &Path, name: &str, args: &[&str]) -> Result<()> {
+    let report = steps::output(Command::new(sim).args(args))?;
+    println!("{name}: {}", report.lines().last().unwrap_or_default());
+    Ok(())
 }
 
 /// A seed from the hash of the committed files; 0 outside a repository. So each change meets new seeds, and a second run of

@@ -30,12 +30,20 @@ pub(crate) struct Args {
     /// Leave these suites out
     #[arg(long, value_name = "SUITE", value_delimiter = ',', requires = "all", hide_possible_values = true)]
     skip: Vec<Suite>,
+    /// Only install what the suites need
+    #[arg(long, conflicts_with = "filter")]
+    prepare: bool,
 }
 
 impl Args {
     /// Whether no test is left out.
     pub(crate) fn is_everything(&self) -> bool {
         self.all && self.skip.is_empty() && self.filter.is_empty()
+    }
+
+    fn suites(&self) -> impl Iterator<Item = Suite> {
+        let chosen = if self.all { Suite::value_variants() } else { &self.suite };
+        chosen.iter().copied().filter(|suite| !self.skip.contains(suite))
     }
 
     fn matches(&self, test: &Test) -> bool {
@@ -48,6 +56,8 @@ impl Args {
 struct Tally {
     passed: usize,
     failures: Vec<String>,
+    /// How long the suite has run, as its [`Stopwatch`] displays it.
+    time: String,
 }
 
 impl Tally {
@@ -66,11 +76,13 @@ impl Tally {
 /// When the build or a test fails, a suite cannot run, or no test matches the filter.
 pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
     ensure!(cfg!(target_os = "linux"), "the tests need Linux");
+    if args.prepare {
+        return args.suites().try_for_each(Suite::prepare);
+    }
     let stopwatch = Stopwatch::start();
-    let chosen = if args.all { Suite::value_variants() } else { &args.suite };
     let mut ready = Vec::new();
     let mut tallies = BTreeMap::<Suite, Tally>::new();
-    for &suite in chosen.iter().filter(|suite| !args.skip.contains(suite)) {
+    for suite in args.suites() {
         match suite.prepare() {
             Ok(()) => ready.push(suite),
             Err(error) => {
@@ -85,7 +97,8 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
     // The optimised page takes minutes to build, so other suites use it only if `browser-extended` needs it anyway.
     let has_release_page = runs_whole(Suite::BrowserExtended);
     let page = if has_release_page { PageProfile::Release } else { PageProfile::Quick };
-    let _early_builds = (runs_whole(Suite::Simulator).then(sim::build_early), has_release_page.then(web::build_early));
+    let has_simulator = runs_whole(Suite::Simulator) || runs_whole(Suite::FreshSeeds);
+    let _early_builds = (has_simulator.then(sim::build_early), has_release_page.then(web::build_early));
 
     empty_directory(&runner::scratch_dir())?;
     for &suite in &ready {
@@ -95,6 +108,7 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
         else {
             continue;
         };
+        let suite_stopwatch = Stopwatch::start();
         let own: Vec<&Test> = tests.iter().filter(|test| test.is_in(suite) && args.matches(test)).collect();
         if !own.is_empty() {
             let results = timed(&format!("{suite}: {} tests", own.len()), || runner::run(&own, suite, env));
@@ -110,10 +124,10 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
             }
             Suite::Browser => tally.add(web::test_everyday(page)),
             Suite::BrowserExtended => tally.add(web::test_extended()),
-            Suite::Simulator => tally.add(timed("simulator", sim::test)),
+            Suite::Simulator => tally.add(sim::test()),
+            Suite::FreshSeeds => tally.add(sim::test_fresh_seeds()),
             Suite::Compatibility => tally.add(previous_release::test_upgrade(page)),
             Suite::Exhaustive
-            | Suite::FreshSeeds
             | Suite::Desktop
             | Suite::Wine
             | Suite::Firmware
@@ -121,6 +135,7 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
             | Suite::ThirdParty
             | Suite::Load => {}
         }
+        tally.time = suite_stopwatch.to_string();
     }
     fs::remove_dir_all(runner::scratch_dir())?;
     summarize(&tallies, &stopwatch)
@@ -158,8 +173,8 @@ fn check_goldens_are_used() -> Result<()> {
 
 fn summarize(tallies: &BTreeMap<Suite, Tally>, stopwatch: &Stopwatch) -> Result<()> {
     heading("summary");
-    for (suite, Tally { passed, failures }) in tallies {
-        println!("   {suite:<16} {passed:>4} passed, {} failed", failures.len());
+    for (suite, Tally { passed, failures, time }) in tallies {
+        println!("   {suite:<16} {passed:>4} passed, {} failed   {time}", failures.len());
         failures.iter().for_each(|failure| println!("      FAILED {failure}"));
     }
     println!("   {stopwatch}");

@@ -11,7 +11,12 @@ export function drawLandscape([seed, width, height]) {
     }
   }
   const pixels = context.getImageData(0, 0, width, height);
-  for (let at = 1; at < pixels.data.length; at += 4) pixels.data[at] += Math.random() * 16;
+  // A linear congruential generator, because `Math.random` has no seed.
+  let grain = seed;
+  for (let at = 1; at < pixels.data.length; at += 4) {
+    grain = Math.imul(grain, 1664525) + 1013904223;
+    pixels.data[at] += grain >>> 28;
+  }
   context.putImageData(pixels, 0, 0);
   return context.canvas.toDataURL("image/jpeg", 0.85);
 }
