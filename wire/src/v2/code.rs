@@ -126,8 +126,7 @@ codes! {
     /// The device has used this sequence number for a different write, so this one was not applied. The device runs
     /// twice, or was restored from an old copy.
     NumberTaken = 219 GiveUp,
-    /// The write needs a newer cluster version, because a server still runs an older release.
-    NotYet = 220 GiveUp,
+    // 220 is retired. Releases up to 0.2.0 know it as `not_yet`.
     /// The user's role, the policy or a block does not permit this, or the room is archived. The text gives the reason.
     NotAllowed = 221 GiveUp,
     /// The room has the maximum number of members, or a user is in the maximum number of rooms.

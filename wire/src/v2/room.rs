@@ -142,7 +142,7 @@ numbered! {
         DeletedMessages = 19,
         /// The room has another picture, or none.
         SetPicture = 20,
-        /// A message was unpinned. Release 0.1.0 knows neither this act nor the following ones.
+        /// A message was unpinned. Clients of release 0.1.0 know neither this act nor the following ones.
         Unpinned = 21,
         /// The room became an alarm room, or its alarms have other settings.
         EnabledAlarms = 22,
