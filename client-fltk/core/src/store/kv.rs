@@ -1,7 +1,7 @@
 //! A profile in an ordered key-value store: in SQLite, in IndexedDB or in memory.
 //!
 //! Values are the model's types as JSON, so a new field of one needs a serde default. Numbers in keys have 16
-//! hexadecimal digits, and therefore sort numerically.
+//! hexadecimal digits, and therefore sort numerically. Other changes need a [migration](super::migration).
 //!
 //! | key | value |
 //! |---|---|
@@ -24,9 +24,6 @@ use super::{Batch, Contents, Touched};
 use crate::link::Address;
 use crate::model::orphaned::next_range;
 use crate::model::{Account, Conversation, Draft, Message, Model, Outgoing, Person, Record, is_orphaned};
-
-/// Version of the rows. Raise it when a build would misread them or lose a part. Lower ones are of pre-release builds.
-pub const FORMAT: u32 = 9;
 
 /// Messages that are in memory at a time while a history is orphaned.
 const ORPHANED_AT_ONCE: usize = 1024;
@@ -55,6 +52,12 @@ pub trait Transaction {
     /// # Errors
     /// If the store cannot be read.
     async fn scan(&self, keys: Range<String>, limit: u32) -> Result<Vec<String>, Self::Error>;
+
+    /// Reads the keys of the rows that [`Transaction::scan`] would read.
+    ///
+    /// # Errors
+    /// If the store cannot be read.
+    async fn keys(&self, keys: Range<String>, limit: u32) -> Result<Vec<String>, Self::Error>;
 
     /// Inserts or replaces a row.
     ///

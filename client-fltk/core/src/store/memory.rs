@@ -19,6 +19,10 @@ impl Transaction for MemoryStore {
         Ok(self.0.borrow().range(keys).take(limit as usize).map(|(_, value)| value.clone()).collect())
     }
 
+    async fn keys(&self, keys: Range<String>, limit: u32) -> Result<Vec<String>, Damaged> {
+        Ok(self.0.borrow().range(keys).take(limit as usize).map(|(key, _)| key.clone()).collect())
+    }
+
     fn put(&self, key: String, value: String) -> Result<(), Damaged> {
         self.0.borrow_mut().insert(key, value);
         Ok(())

@@ -1,10 +1,11 @@
 //! The storage interface that the engine needs from a profile.
 //!
 //! [`Touched`] finds the rows that a batch changes. [`kv`] lays them out in a key-value store, for SQLite, IndexedDB
-//! and [`MemoryStore`]. Every store passes the tests in [`suite`].
+//! and [`MemoryStore`]. [`migration`] converts the rows of earlier releases. Every store passes the tests in [`suite`].
 
 pub mod kv;
 mod memory;
+pub mod migration;
 pub mod suite;
 mod touched;
 

@@ -11,6 +11,8 @@ use wire::v2::event::{OwnedEdited, OwnedReacted};
 use wire::v2::item::Token;
 use wire::v2::{Code, Request, request};
 
+use super::kv::Damaged;
+use super::migration::{Formats, Migration};
 use super::{Batch, Contents, Identity, Storage};
 use crate::limits::{MEMORY_MESSAGES_MAX, TAIL_MESSAGES};
 use crate::link::Pin;
@@ -31,7 +33,65 @@ pub trait Subject: Storage<Error: Debug> + Sized {
     async fn reopen(self) -> (Self, Contents);
 }
 
-/// Runs all tests, including `seeds` random sequences of changes and crashes.
+/// Store under test that outlives a build, and so has a format.
+#[expect(async_fn_in_trait, reason = "a store stays on one thread, so its futures need not be Send")]
+pub trait Versioned: Subject {
+    /// Opens a new, empty profile, as a build with these formats would.
+    async fn create_with(formats: Formats) -> Self;
+
+    /// Opens the profile a second time, as a build with these formats would, and returns its model. `None` if that fails.
+    async fn model_with(&self, formats: Formats) -> Option<Model>;
+}
+
+/// Checks that each migration runs once, in order and on all its rows, and that a failed one changes nothing.
+///
+/// # Panics
+/// If the test fails.
+pub async fn run_migrations<S: Versioned>() {
+    /// More rows than a migration reads at once.
+    const RECORDS: u64 = 2500;
+    const ADD_ONE: Migration = Migration {
+        tables: &["data/record"],
+        rewrite: |_, value| {
+            Ok(Some(value.replace(r#""value":2"#, r#""value":3"#).replace(r#""value":1"#, r#""value":2"#)))
+        },
+    };
+    const DROP_OBSOLETE: Migration = Migration {
+        tables: &["data/record", "data/head"],
+        rewrite: |key, value| Ok((!key.ends_with("/obsolete")).then(|| value.replace(r#""value":2"#, r#""value":20"#))),
+    };
+    const FAIL: Migration = Migration { tables: &["data/head"], rewrite: |_, _| Err(Damaged) };
+
+    // The made-up migrations follow the first released format, whatever this build has added since.
+    let first = Formats { migrations: &[] };
+    let second = Formats { migrations: &[ADD_ONE] };
+    let third = Formats { migrations: &[ADD_ONE, DROP_OBSOLETE] };
+    let failing = Formats { migrations: &[ADD_ONE, DROP_OBSOLETE, FAIL] };
+    let record = |table: &str, key| Delta::Record(Record { table: table.into(), key, value: 1 });
+    let mut deltas = Vec::from_iter((1..=RECORDS).map(|key| record("kept", key)));
+    deltas.extend([record("obsolete", 1), account()]);
+    let expect = async |store: &S, formats, kept, obsolete| {
+        let model = store.model_with(formats).await.expect("the profile opens");
+        assert!((1..=RECORDS).all(|key| model.record("kept", key) == kept));
+        assert_eq!((model.record("obsolete", 1), model.me()), (obsolete, ME));
+    };
+
+    for skips_a_release in [false, true] {
+        let mut db = Db { store: S::create_with(first).await, model: Model::default() };
+        db.commit(&deltas).await;
+        assert_eq!(db.store.model_with(failing).await, None);
+        expect(&db.store, first, 1, 1).await;
+        if !skips_a_release {
+            expect(&db.store, second, 2, 2).await;
+            expect(&db.store, second, 2, 2).await;
+        }
+        expect(&db.store, third, 20, 0).await;
+        assert_eq!(db.store.model_with(second).await, None);
+        expect(&db.store, third, 20, 0).await;
+    }
+}
+
+/// Runs all other tests, including `seeds` random sequences of changes and crashes.
 ///
 /// # Panics
 /// If a test fails.

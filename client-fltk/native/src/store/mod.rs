@@ -13,11 +13,14 @@ use std::time::Duration;
 use client_core::link::{Address, Link};
 use client_core::model::{Delta, Message, Model};
 use client_core::store::kv::{self, Damaged, Transaction};
+use client_core::store::migration::{self, FORMATS, Formats, Migration, Unsupported};
 use client_core::store::{Batch, Contents, Identity, Storage, block_on};
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OptionalExtension};
 
 use crate::limits::BUSY_MS;
+
+const SCHEMA: &str = "CREATE TABLE rows (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID";
 
 /// Why a profile's database cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -56,19 +59,24 @@ pub struct Store {
 }
 
 impl Store {
-    /// Opens or creates a database, and reads the model from it. Of each conversation only the newest messages are
-    /// read.
+    /// Opens or creates a database, migrates it from an earlier release, and reads the model from it. Of each
+    /// conversation only the newest messages are read.
     ///
     /// # Errors
-    /// [`StoreError`] if the file cannot be used, is damaged, or was written in another format.
+    /// [`StoreError`] if the file cannot be used, is damaged, or was written by a newer or a pre-release build.
     pub fn open(path: &Path) -> Result<(Self, Model), StoreError> {
+        Self::open_with(path, FORMATS)
+    }
+
+    fn open_with(path: &Path, formats: Formats) -> Result<(Self, Model), StoreError> {
         let has_wal = path.with_extension("db-wal").exists();
         let connection = Connection::open(path)?;
         connection.busy_timeout(Duration::from_millis(BUSY_MS))?;
-        let error = match connection.pragma_query_value(None, "user_version", |row| row.get(0))? {
-            format @ (0 | kv::FORMAT) => return Self::begin(connection, format == 0),
-            1..kv::FORMAT => StoreError::PreRelease,
-            _ => StoreError::Newer,
+        let found = connection.pragma_query_value(None, "user_version", |row| row.get(0))?;
+        let error = match formats.pending(found) {
+            Ok(pending) => return Self::begin(connection, found, pending, formats.current()),
+            Err(Unsupported::PreRelease) => StoreError::PreRelease,
+            Err(Unsupported::Newer) => StoreError::Newer,
         };
         // Leave a database of another version untouched. Closing it would otherwise checkpoint its write-ahead log.
         connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, has_wal)?;
@@ -80,10 +88,16 @@ impl Store {
     /// # Errors
     /// [`StoreError::Sqlite`] if there is no memory for it.
     pub fn in_memory() -> Result<(Self, Model), StoreError> {
-        Self::begin(Connection::open_in_memory()?, true)
+        Self::begin(Connection::open_in_memory()?, 0, &[], FORMATS.current())
     }
 
-    fn begin(connection: Connection, is_new: bool) -> Result<(Self, Model), StoreError> {
+    /// Brings a database from the format `found`, which is 0 for a new one, to the `current` one, and reads it.
+    fn begin(
+        connection: Connection,
+        found: u32,
+        pending: &[Migration],
+        current: u32,
+    ) -> Result<(Self, Model), StoreError> {
         // An in-memory database ignores this and keeps the journal mode `memory`, so the result is not checked.
         connection.pragma_update_and_check(None, "journal_mode", "wal", |_| Ok(()))?;
         connection.pragma_update(None, "synchronous", "full")?;
@@ -93,11 +107,18 @@ impl Store {
         // Limit the page cache to 256 KiB. History is read only once, into the model, so the default of 2 MB would just
         // hold a second copy.
         connection.pragma_update(None, "cache_size", -256)?;
-        if is_new {
-            let table = "CREATE TABLE rows (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID";
-            connection.execute_batch(&format!("BEGIN; {table}; PRAGMA user_version = {}; COMMIT", kv::FORMAT))?;
+
+        let transaction = connection.unchecked_transaction()?;
+        if found == 0 {
+            transaction.execute_batch(SCHEMA)?;
         }
-        let Contents { identity, model, .. } = block_on(kv::load(&Rows(&*connection.unchecked_transaction()?)))?;
+        if found != current {
+            block_on(migration::apply(pending, &Rows(&transaction)))?;
+            transaction.pragma_update(None, "user_version", current)?;
+        }
+        // Load before the commit, so that the earlier release can still open a profile whose migration went wrong.
+        let Contents { identity, model, .. } = block_on(kv::load(&Rows(&transaction)))?;
+        transaction.commit()?;
         Ok((Self { connection, identity }, model))
     }
 
@@ -194,12 +215,22 @@ impl Storage for Store {
 
 struct Rows<'c>(&'c Connection);
 
+impl Rows<'_> {
+    fn select(&self, sql: &str, keys: Range<String>, limit: u32) -> Result<Vec<String>, StoreError> {
+        let mut query = self.0.prepare_cached(sql)?;
+        Ok(query.query_map([keys.start, keys.end], |row| row.get(0))?.take(limit as usize).collect::<Result<_, _>>()?)
+    }
+}
+
 impl Transaction for Rows<'_> {
     type Error = StoreError;
 
     async fn scan(&self, keys: Range<String>, limit: u32) -> Result<Vec<String>, StoreError> {
-        let mut query = self.0.prepare_cached("SELECT value FROM rows WHERE key >= ?1 AND key < ?2 ORDER BY key")?;
-        Ok(query.query_map([keys.start, keys.end], |row| row.get(0))?.take(limit as usize).collect::<Result<_, _>>()?)
+        self.select("SELECT value FROM rows WHERE key >= ?1 AND key < ?2 ORDER BY key", keys, limit)
+    }
+
+    async fn keys(&self, keys: Range<String>, limit: u32) -> Result<Vec<String>, StoreError> {
+        self.select("SELECT key FROM rows WHERE key >= ?1 AND key < ?2 ORDER BY key", keys, limit)
     }
 
     fn put(&self, key: String, value: String) -> Result<(), StoreError> {

@@ -3,7 +3,7 @@
 use std::assert_matches;
 
 use client_core::model::{MessageSource, Record, WriteState};
-use client_core::store::suite::{self, Subject};
+use client_core::store::suite::{self, Subject, Versioned};
 use client_core::store::{Contents, block_on};
 use tempfile::TempDir;
 
@@ -65,6 +65,19 @@ impl Subject for Db {
     }
 }
 
+impl Versioned for Db {
+    async fn create_with(formats: Formats) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let (store, model) = Store::open_with(&directory.path().join(FILE), formats).unwrap();
+        Self { store, model, directory }
+    }
+
+    async fn model_with(&self, formats: Formats) -> Option<Model> {
+        let (_, model) = Store::open_with(&self.directory.path().join(FILE), formats).ok()?;
+        Some(model)
+    }
+}
+
 fn message(number: u64) -> Delta {
     let message = Message { number, id: number, sender: 2, text: "x".into(), ..Message::default() };
     Delta::Message { conversation: 3, message, source: MessageSource::Stream }
@@ -73,6 +86,11 @@ fn message(number: u64) -> Delta {
 #[test]
 fn passes_the_store_suite() {
     block_on(suite::run::<Db>(48));
+}
+
+#[test]
+fn migrates_from_every_earlier_format() {
+    block_on(suite::run_migrations::<Db>());
 }
 
 #[test]
@@ -126,7 +144,7 @@ fn rejects_newer_damaged_or_invalid_database() {
         drop(store);
         Store::open(&directory.path().join(FILE)).unwrap_err()
     };
-    assert_matches!(error_after(&format!("PRAGMA user_version = {}", kv::FORMAT + 1)), StoreError::Newer(_));
+    assert_matches!(error_after(&format!("PRAGMA user_version = {}", FORMATS.current() + 1)), StoreError::Newer(_));
     assert_matches!(error_after("INSERT INTO rows VALUES ('identity', '{')"), StoreError::Damaged(_));
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, "this is no database, but it is long enough to look at").unwrap();

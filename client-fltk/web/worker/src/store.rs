@@ -4,13 +4,15 @@
 //! stored number has changed. Two engines could otherwise assign the same sequence numbers, and present each other's
 //! old tokens.
 //!
-//! `format` prevents an older build from using the rows of a newer build. IndexedDB's own version is not used for this,
-//! because an upgrade waits for every other connection, including that of a frozen tab.
+//! `format` says which [`migration`]s the rows need, and prevents an older build from using those of a newer build. It
+//! also covers the database `samira-files` and `localStorage`. IndexedDB's own version is not used for this, because an
+//! upgrade waits for every other connection, including that of a frozen tab.
 
 use std::ops::Range;
 
 use client_core::model::Message;
 use client_core::store::kv::{self, Damaged};
+use client_core::store::migration::{self, FORMATS, Formats, Unsupported};
 use client_core::store::{Batch, Contents, MemoryStore, Storage};
 use indexed_db_futures::database::Database;
 use indexed_db_futures::error::Error;
@@ -41,6 +43,15 @@ impl From<Damaged> for Stop {
     }
 }
 
+impl From<Unsupported> for Stop {
+    fn from(format: Unsupported) -> Self {
+        match format {
+            Unsupported::PreRelease => Self::PreRelease,
+            Unsupported::Newer => Self::Outdated,
+        }
+    }
+}
+
 impl From<Error> for Stop {
     /// Maps every error except a decoding error to `StorageFull`. A transaction that exceeds the quota is reported only
     /// as aborted, so it cannot be told from other failures.
@@ -50,22 +61,26 @@ impl From<Error> for Stop {
 }
 
 impl Store {
-    /// Opens or creates the database `name`, takes it over from any other engine, and reads it.
+    /// Opens or creates the database `name`, takes it over from any other engine, migrates it, and reads it.
     pub(crate) async fn open(name: &str) -> Result<(Self, Contents), Stop> {
-        let database = open_database(name).await?;
+        Self::open_with(name, FORMATS).await
+    }
+
+    /// Like [`Store::open`], for a build with these formats.
+    pub(crate) async fn open_with(name: &str, formats: Formats) -> Result<(Self, Contents), Stop> {
+        // Dropping this closes the connection, also if the profile is refused.
+        let mut profile = IndexedDb { database: open_database(name).await?, epoch: 0 };
         // No fsync is needed: after a power loss no other engine is left, and the next commit makes the format durable.
-        let rows = Rows::begin_with(&database, TransactionMode::Readwrite, TransactionDurability::Relaxed)?;
-        match rows.number(FORMAT).await? {
-            0 | kv::FORMAT => {}
-            1..kv::FORMAT => return Err(Stop::PreRelease),
-            _ => return Err(Stop::Outdated),
-        }
+        let rows = Rows::begin_with(&profile.database, TransactionMode::Readwrite, TransactionDurability::Relaxed)?;
+        let pending = formats.pending(rows.number(FORMAT).await?)?;
+        migration::apply(pending, &rows).await?;
         let epoch = rows.number(EPOCH).await?.wrapping_add(1);
-        rows.set_number(FORMAT, kv::FORMAT)?;
+        rows.set_number(FORMAT, formats.current())?;
         rows.set_number(EPOCH, epoch)?;
         let contents = kv::load(&rows).await?;
         rows.commit().await?;
-        Ok((Self::IndexedDb(IndexedDb { database, epoch }), contents))
+        profile.epoch = epoch;
+        Ok((Self::IndexedDb(profile), contents))
     }
 
     /// Creates a store in memory. It starts with the addresses in the database `name`, so that a login can fail over.
@@ -183,6 +198,12 @@ impl kv::Transaction for Rows<'_> {
         let request = store
             .and_then(|store| store.get_all::<String>().with_query::<String, _>(keys).with_limit(limit).primitive());
         async { Ok(request?.await?.collect::<Result<_, _>>()?) }
+    }
+
+    async fn keys(&self, keys: Range<String>, limit: u32) -> Result<Vec<String>, Stop> {
+        let store = self.0.object_store(ROWS)?;
+        let request = store.get_all_keys::<String>().with_query::<String, _>(keys).with_limit(limit).primitive()?;
+        Ok(request.await?.collect::<Result<_, _>>()?)
     }
 
     fn put(&self, key: String, value: String) -> Result<(), Stop> {
