@@ -102,6 +102,11 @@ fn main() -> ExitCode {
         return ExitCode::SUCCESS;
     }
     let preferences = Preferences::load(&profile, cli.scale);
+    if preferences.is_file_newer {
+        eprintln!(
+            "warning: a newer version of Samira has written the window's settings, so they are not used or saved"
+        );
+    }
     let languages = language::install(&profile, preferences.language.as_deref());
     let is_hidden = cli.background && preferences.keeps_running;
     Program::new(settings, profile, preferences, languages, frames.clone()).run(is_hidden);

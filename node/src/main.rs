@@ -56,7 +56,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 const DONE: u8 = 0;
 /// Exit code of a failure. The reason is the last line on standard error.
 const FAILED: u8 = 1;
-/// Exit code for wrong arguments or configuration, or a data directory of a pre-release build.
+/// Exit code for wrong arguments or configuration, or a data directory of a pre-release build or a newer release.
 const USAGE: u8 = 2;
 /// Exit code of a server that was removed from its cluster, so that starting it again is of no use.
 const REMOVED: u8 = 3;
@@ -142,11 +142,12 @@ fn act_as_service(args: &RunArgs) -> io::Result<()> {
     if service::runs_in(&data_dir(args.data_dir.clone())) { service::become_its_user() } else { Ok(()) }
 }
 
-/// The data directory for a command that opens it. A directory of a pre-release build is refused before anything in it
-/// is changed, so that the old build can still use it.
+/// The data directory for a command that opens it. A directory of a pre-release build or of a newer release is refused
+/// before anything in it is changed, so that its own build can still use it.
 fn usable_data_dir(given: Option<PathBuf>) -> Result<PathBuf, Failure> {
     let directory = data_dir(given);
     node_storage::refuse_pre_release(&directory.join("state.db")).map_err(Failure::usage)?;
+    node_consensus::cluster::format::refuse_newer(&directory).map_err(Failure::usage)?;
     Ok(directory)
 }
 
@@ -378,7 +379,7 @@ where
 fn rotate(node: &RunningNode, finish: bool, yes: bool) -> Outcome {
     if finish {
         // The node checks this too, but only after the question.
-        if !yes && ask::<Status>(node, &Request::Status)?.rotates_ca == Some(false) {
+        if !yes && !ask::<Status>(node, &Request::Status)?.rotates_ca {
             return Err(RotationError::NotBegun.into());
         }
         confirm::ask(confirm::FINISH_ROTATION, yes)?;

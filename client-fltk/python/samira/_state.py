@@ -22,14 +22,18 @@ from typing import Any, NamedTuple
 
 from ._errors import FatalError
 
-_SCHEMA = """
+# The file's `user_version`. Releases 0.1.0 and 0.2.0 left it at 0, and their files need no conversion.
+_FORMAT = 1
+
+_SCHEMA = f"""
 PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON;
 BEGIN EXCLUSIVE;
-CREATE TABLE IF NOT EXISTS state AS SELECT '{}' AS json;
+CREATE TABLE IF NOT EXISTS state AS SELECT '{{}}' AS json;
 CREATE TABLE IF NOT EXISTS events (position INTEGER PRIMARY KEY AUTOINCREMENT, conversation INTEGER, json TEXT);
 CREATE TABLE IF NOT EXISTS snapshots (
     kind TEXT, conversation INTEGER, number INTEGER, json TEXT, PRIMARY KEY (kind, conversation, number)
 ) WITHOUT ROWID;
+PRAGMA user_version = {_FORMAT};
 COMMIT
 """
 
@@ -137,6 +141,7 @@ class Store:
             self._db = sqlite3.connect(
                 self.path or ":memory:", timeout=1, isolation_level=None, check_same_thread=False
             )
+            self._refuse_newer_format()
             self._db.executescript(_SCHEMA)
             self.state = State(**json.loads(self._db.execute("SELECT json FROM state").fetchone()[0]))
         except (OSError, sqlite3.Error, TypeError, ValueError) as error:
@@ -187,6 +192,11 @@ class Store:
     def close(self) -> None:
         with self.lock:
             self._db.close()
+
+    def _refuse_newer_format(self) -> None:
+        if self._db.execute("PRAGMA user_version").fetchone()[0] > _FORMAT:
+            self._db.close()
+            raise FatalError(f"{self.path} was written by a newer version of the package samira: upgrade it")
 
     def _commit(self, statements: list[_Statement]) -> None:
         try:

@@ -545,6 +545,9 @@ fn read_manifest(mut backup: File, file: &Path) -> Result<Manifest, BackupError>
     };
     let manifest = read().map_err(BackupError::file(file))?;
     manifest.ok_or_else(|| {
+        if has_newer_format(&backup) {
+            return BackupError::unusable(file, "a newer release has written it. Use that release");
+        }
         let mut start = [0; 4];
         let why = match backup.read_exact_at(&mut start, 0) {
             Ok(()) if start == *b"PK\x03\x04" => {
@@ -554,6 +557,15 @@ fn read_manifest(mut backup: File, file: &Path) -> Result<Manifest, BackupError>
         };
         BackupError::unusable(file, why)
     })
+}
+
+/// Whether a file ends like [`MAGIC`], but with a higher version.
+fn has_newer_format(backup: &File) -> bool {
+    let mut tail = [0; MAGIC.len()];
+    let start = backup.metadata().map_or(0, |found| found.len().saturating_sub(MAGIC.len() as u64));
+    let [name @ .., known, _] = MAGIC;
+    backup.read_exact_at(&mut tail, start).is_ok()
+        && matches!(tail.strip_prefix(name), Some([found @ b'0'..=b'9', b'\n']) if found > known)
 }
 
 /// The bytes before their SHA-256, if it is right.

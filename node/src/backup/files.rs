@@ -23,6 +23,9 @@ use super::encryption::{Key, spellings};
 use super::{BackupError, destination};
 use crate::os::progress::ProgressBar;
 
+/// Format version of the directory. A release that raises it writes the number to a file `format` there.
+const FORMAT: u32 = 1;
+
 /// What a backup holds of the files that its state lists.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -154,14 +157,28 @@ pub(super) fn copy(
     Ok(contents)
 }
 
-/// Locks the files in `directory` against other backups of the same server, until the result is dropped.
+/// Locks the files in `directory` against other backups of the same server, until the result is dropped. A directory of
+/// a newer release is refused.
 pub(super) fn lock(directory: &Directory) -> Result<fs::File, BackupError> {
+    if format_of(directory).is_some_and(|found| found > FORMAT) {
+        return Err(BackupError::unusable(
+            directory.path(),
+            "a newer release has written it. Use that release, or another directory",
+        ));
+    }
     no_follow::make_private_directory(directory.path()).map_err(BackupError::write(directory.path()))?;
     let lock =
         no_follow::open_to_append(&directory.path().join("lock")).map_err(BackupError::write(directory.path()))?;
     // Some network file systems have no locks.
     let _ = lock.lock();
     Ok(lock)
+}
+
+fn format_of(directory: &Directory) -> Option<u32> {
+    /// Longer than any version.
+    const BYTES_MAX: u64 = 16;
+    let file = no_follow::open(&directory.path().join("format")).ok()?;
+    io::read_to_string(file.take(BYTES_MAX)).ok()?.trim().parse().ok()
 }
 
 /// Runs `node files import`: gives the node on `disk` the files that it lacks, from the directory `from`.

@@ -36,7 +36,15 @@ typedef struct {
 } samira_flash;
 
 /* Results of commands. */
-enum { SAMIRA_OK, SAMIRA_LIMIT_EXCEEDED, SAMIRA_FULL, SAMIRA_OFFLINE, SAMIRA_BAD_TEXT, SAMIRA_FLASH_FAILED };
+enum {
+    SAMIRA_OK,
+    SAMIRA_LIMIT_EXCEEDED,
+    SAMIRA_FULL,
+    SAMIRA_OFFLINE,
+    SAMIRA_BAD_TEXT,
+    SAMIRA_FLASH_FAILED,
+    SAMIRA_NEWER_FORMAT /* Newer firmware has written the journal, which is left as it is. */
+};
 
 /* Kinds of events, with the fields that they set. */
 enum {

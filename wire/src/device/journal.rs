@@ -9,6 +9,7 @@ use core::ops::Range;
 
 use embedded_storage::nor_flash::NorFlash;
 
+use super::stored::Stored;
 use crate::checksum::CRC_32;
 
 /// Bytes that are read or written at once. Most chips write words of 4, 8 or 16 bytes.
@@ -33,6 +34,9 @@ pub enum JournalError {
     /// record.
     #[error("the sizes of the record, its buffer and the flash range do not match")]
     LimitExceeded,
+    /// The record has a format that this firmware does not know. The flash was not changed.
+    #[error("newer firmware has written the record: install it again, or erase the flash and use a new key")]
+    NewerFormat,
 }
 
 /// Stores a device's record in a range of flash.
@@ -78,6 +82,9 @@ impl<F: NorFlash> Journal<F> {
         for part in record.get_mut(..len).ok_or(JournalError::LimitExceeded)?.chunks_mut(BLOCK_BYTES) {
             at += BLOCK;
             part.iter_mut().zip(journal.read(at)?.0.as_flattened()).for_each(|(to, from)| *to = *from);
+        }
+        if Stored::is_newer(record) {
+            return Err(JournalError::NewerFormat);
         }
         // A torn write makes the rest of its half unusable.
         for block in journal.used / BLOCK..half_bytes / BLOCK {

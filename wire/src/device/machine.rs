@@ -107,7 +107,7 @@ impl<'b> Device<'b> {
     /// has none; docs/embedded.md says what it protects.
     ///
     /// # Errors
-    /// [`Refusal::LimitExceeded`] if a buffer is too small.
+    /// [`Refusal::LimitExceeded`] if a buffer is too small, or if the record [is newer](Stored::is_newer).
     pub fn new(key: &Key, buffers: Buffers<'b>, random: u32) -> Result<Self, Refusal> {
         if buffers.receive.len() < FRAME_BYTES_MIN || buffers.transmit.len() < DEVICE_TRANSMIT_BYTES_MIN {
             return Err(Refusal::LimitExceeded);

@@ -70,6 +70,13 @@ impl Stored {
         })
     }
 
+    /// Whether newer firmware has written this record. A device refuses to start with it, because it would lose the
+    /// queued messages and repeat its start count.
+    #[must_use]
+    pub const fn is_newer(bytes: &[u8]) -> bool {
+        matches!(bytes, [b'S', b'M', b'D', version @ b'0'..=b'9', ..] if *version > FORMAT[3])
+    }
+
     /// Writes the front of a record.
     pub fn to_bytes(&self, bytes: &mut [u8; Self::BYTES]) {
         let mut out = SliceOutput::new(bytes, 0);
@@ -105,8 +112,12 @@ pub(super) struct Record<'b> {
 }
 
 impl<'b> Record<'b> {
-    /// Counts a start, and continues the record in `buffer` as far as it suits this key. `None` if the buffer is too small.
+    /// Counts a start, and continues the record in `buffer` as far as it suits this key. `None` if the buffer is too small,
+    /// or holds a record of a newer format.
     pub(super) fn start(key: &Key, buffer: &'b mut [u8], random: u32) -> Option<Self> {
+        if Stored::is_newer(buffer) {
+            return None;
+        }
         let &Key { cluster, device, token, .. } = key;
         let mut stored = Stored {
             starts: random,

@@ -2,6 +2,7 @@
 
 mod async_driver;
 mod flash;
+mod formats;
 mod keys;
 mod node;
 #[cfg(feature = "rooms")]

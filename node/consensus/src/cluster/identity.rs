@@ -2,7 +2,7 @@
 //!
 //! | file | content |
 //! |---|---|
-//! | `node.json` | ids and names; written last, so that it marks a complete identity |
+//! | `node.json` | ids, names and the [format](super::format); written last, so that it marks a complete identity |
 //! | `node.key` | this node's private key, mode 0600 |
 //! | `node.crt` | this node's certificate |
 //! | `ca.crt` | the certificate of the cluster's CA |
@@ -41,6 +41,7 @@ use serde::{Deserialize, Serialize};
 use wire::replication::join::CrossSignature;
 use wire::replication::rpc::CrossSignatures;
 
+use super::format::{self, NewerFormat, Versioned};
 use super::permissions::{self, PermissionsError};
 use crate::trust::ca::{self, Ca, CaError};
 use crate::trust::certificate;
@@ -56,6 +57,9 @@ pub const ADMIN_SOCKET: &str = "admin.sock";
 
 /// File with the [`Identity`]. A data directory holds a server exactly if it has this file.
 pub const IDENTITY: &str = "node.json";
+
+/// File with the id of a joining node that has not been admitted yet.
+pub(super) const JOINING: &str = "joining.json";
 
 /// Name of the file with the cross-signatures that this node presents.
 const CROSS_SIGNATURES: &str = "endorsements";
@@ -107,6 +111,9 @@ pub enum IdentityError {
     /// Other users can access the directory, and its permissions were not restricted.
     #[error(transparent)]
     Permissions(#[from] PermissionsError),
+    /// A newer release has written the directory.
+    #[error(transparent)]
+    Newer(#[from] NewerFormat),
     /// Another process holds the lock.
     #[error("{path} is in use by another running node: stop that one first, or choose another --data-dir")]
     InUse {
@@ -278,8 +285,9 @@ impl DataDir {
     /// ids of a new node.
     ///
     /// # Errors
-    /// It cannot be created, restricted, written or locked.
+    /// It cannot be created, restricted, written or locked, or a newer release has written it.
     pub fn open(path: &Path, entropy: Entropy) -> Result<Self, IdentityError> {
+        format::refuse_newer(path)?;
         let at = |path: &Path| {
             let path = path.to_owned();
             |source| IdentityError::Directory { path, source }
@@ -437,13 +445,13 @@ impl DataDir {
     /// # Errors
     /// The random source failed, or a file could not be read or written.
     pub fn prepare_to_join(&self) -> Result<(u64, Vec<u8>), IdentityError> {
-        let joining = match self.read_json::<Joining>("joining.json")? {
+        let joining = match self.read_json::<Joining>(JOINING)? {
             Some(joining) => joining,
             None => {
                 let key = ca::new_key()?;
                 self.write("node.key", 0o600, key.serialize_pem().as_bytes())?;
                 let joining = Joining { node: self.new_node_id()? };
-                self.write_json("joining.json", &joining)?;
+                self.write_json(JOINING, &Versioned::new(&joining))?;
                 joining
             }
         };
@@ -532,7 +540,7 @@ impl DataDir {
     /// # Errors
     /// `joining.json` cannot be read.
     pub fn is_joining(&self) -> Result<bool, IdentityError> {
-        Ok(self.read_json::<Joining>("joining.json")?.is_some())
+        Ok(self.read_json::<Joining>(JOINING)?.is_some())
     }
 
     /// Certificate and key with which a joining node answers probes. The certificate is for the key of the join
@@ -550,7 +558,7 @@ impl DataDir {
     /// # Errors
     /// `node.json` cannot be written.
     pub fn keep(&self, identity: &Identity) -> Result<(), IdentityError> {
-        self.write_json(IDENTITY, identity)
+        self.write_json(IDENTITY, &Versioned::new(identity))
     }
 
     /// Replaces this node's address.
@@ -576,9 +584,9 @@ impl DataDir {
         certificate: &CertificateDer<'_>,
     ) -> Result<(), IdentityError> {
         self.write_certificates(ca, certificate)?;
-        self.write_json(IDENTITY, identity)?;
+        self.keep(identity)?;
         // Only for tidiness: with `node.json` in place the file is never read again.
-        let _ = fs::remove_file(self.file("joining.json"));
+        let _ = fs::remove_file(self.file(JOINING));
         Ok(())
     }
 

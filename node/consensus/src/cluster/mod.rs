@@ -1,6 +1,7 @@
 //! What one machine stores about its membership of a cluster.
 //!
 //! * [`identity`]: the data directory, with this node's identity, keys and certificates.
+//! * [`format`](mod@format): format version of that directory.
 //! * [`permissions`]: permissions of that directory.
 //! * [`ca_rotation`]: the files of a CA rotation.
 //! * [`export`]: export of the CA certificate, for programs without pins.
@@ -13,6 +14,7 @@ pub mod addresses;
 pub mod ca_rotation;
 pub mod export;
 pub mod fencing;
+pub mod format;
 pub mod identity;
 pub mod passphrase;
 pub mod permissions;

@@ -7,7 +7,7 @@ use core::slice;
 use embedded_storage::nor_flash::{ErrorType, NorFlash, NorFlashErrorKind, ReadNorFlash};
 use wire::device::JournalError;
 
-use crate::{Device, FLASH_FAILED, LIMIT_EXCEEDED, OK};
+use crate::{Device, FLASH_FAILED, LIMIT_EXCEEDED, NEWER_FORMAT, OK};
 
 type Journal = wire::device::Journal<Flash>;
 
@@ -63,6 +63,7 @@ fn result(result: Result<(), JournalError>) -> u32 {
         Ok(()) => OK,
         Err(JournalError::LimitExceeded) => LIMIT_EXCEEDED,
         Err(JournalError::Flash) => FLASH_FAILED,
+        Err(JournalError::NewerFormat) => NEWER_FORMAT,
     }
 }
 

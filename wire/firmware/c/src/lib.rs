@@ -25,6 +25,7 @@ const FULL: u32 = 2;
 const OFFLINE: u32 = 3;
 const BAD_TEXT: u32 = 4;
 const FLASH_FAILED: u32 = 5;
+const NEWER_FORMAT: u32 = 6;
 
 #[repr(C)]
 struct Buffer(*mut u8, usize);
