@@ -31,10 +31,11 @@ const setter = (source, defaults) => (node, changes) =>
 
 /**
  * Starts OpenLDAP with these people. Like Active Directory, it accepts an empty password as an anonymous bind, and locks an
- * account after eight wrong passwords. Its own certificate also works as a client certificate.
+ * account after eight wrong passwords. Its own certificate also works as a client certificate. `files` replaces the
+ * result of `makeFiles`.
  */
-export async function startSlapd(t, names) {
-  const file = await makeFiles(t);
+export async function startSlapd(t, names, files) {
+  const file = files ?? (await makeFiles(t));
   const lines = ["core", "cosine", "inetorgperson"].map((schema) => `include /etc/ldap/schema/${schema}.schema`);
   lines.push(`TLSCertificateFile ${file("cert")}`, `TLSCertificateKeyFile ${file("key")}`, "allow bind_anon_dn", "modulepath /usr/lib/ldap", "moduleload back_mdb");
   lines.push(`TLSCACertificateFile ${file("ca")}`, "TLSVerifyClient try", "moduleload ppolicy");
