@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
 
-import ece from "http_ece";
+import { decrypt } from "http_ece";
 import { jwtVerify } from "jose";
 import { WebSocketServer } from "ws";
 
@@ -52,7 +52,7 @@ export async function startPushService(t, node) {
     const [id, privateKey, authSecret, received, sizes] = [randomUUID(), createECDH("prime256v1"), randomBytes(16), [], new Set()];
     const request = { endpoint: `${origin}/${id}`, p256dh: privateKey.generateKeys("base64url"), auth: authSecret.toString("base64url") };
     const deliver = (body, ttl) => {
-      const push = JSON.parse(ece.decrypt(body, { version: "aes128gcm", privateKey, authSecret }));
+      const push = JSON.parse(decrypt(body, { version: "aes128gcm", privateKey, authSecret }));
       assert.equal(ttl, push.alarm === "ringing" ? "120" : "86400");
       sizes.add(body.length);
       received.push(push);
