@@ -95,10 +95,17 @@ pub(crate) const ACCESSIBILITY: Needs = Needs {
 
 const CHROMIUM: (Probe, &str) = (Probe::ProgramOrVariable("chromium", "SAMIRA_TEST_CHROMIUM"), "chromium");
 const FIREFOX: (Probe, &str) = (Probe::ProgramOrVariable("firefox-esr", "SAMIRA_TEST_FIREFOX"), "firefox-esr");
+const CERTUTIL: (Probe, &str) = (Probe::Program("certutil"), "libnss3-tools");
+const IP: (Probe, &str) = (Probe::Program("ip"), "iproute2");
+const SLAPD: (Probe, &str) = (Probe::File("/usr/sbin/slapd"), "slapd");
+const LDAPMODIFY: (Probe, &str) = (Probe::Program("ldapmodify"), "ldap-utils");
+const OATHTOOL: (Probe, &str) = (Probe::Program("oathtool"), "oathtool");
 
 /// The part of [`BROWSERS`] that the suite `browser` uses.
-pub(crate) const EVERYDAY_BROWSERS: Needs =
-    Needs { who: "the everyday browser tests need", parts: &[CHROMIUM, FIREFOX] };
+pub(crate) const EVERYDAY_BROWSERS: Needs = Needs {
+    who: "the everyday browser tests need",
+    parts: &[CHROMIUM, FIREFOX, CERTUTIL, IP, SLAPD, LDAPMODIFY, OATHTOOL],
+};
 
 /// Three browsers. WebKit needs a virtual X server, and GStreamer to record and play.
 /// The other tools install, read and forge certificates, and build a network with reverse proxies, an ACME server,
@@ -113,18 +120,18 @@ pub(crate) const BROWSERS: Needs = Needs {
         (Probe::File("/usr/share/doc/gstreamer1.0-plugins-good"), "gstreamer1.0-plugins-good"),
         (Probe::File("/usr/share/doc/gstreamer1.0-plugins-bad"), "gstreamer1.0-plugins-bad"),
         (Probe::File("/usr/share/doc/gstreamer1.0-libav"), "gstreamer1.0-libav"),
-        (Probe::Program("certutil"), "libnss3-tools"),
+        CERTUTIL,
         (Probe::Program("openssl"), "openssl"),
         (Probe::Program("sqlite3"), "sqlite3"),
-        (Probe::Program("ip"), "iproute2"),
+        IP,
         (Probe::File("/usr/sbin/nginx"), "nginx"),
         (Probe::Program("caddy"), "caddy"),
         (Probe::Program("pebble"), "pebble"),
         (Probe::Program("lego"), "lego"),
         (Probe::Program("turnserver"), "coturn"),
-        (Probe::File("/usr/sbin/slapd"), "slapd"),
-        (Probe::Program("ldapmodify"), "ldap-utils"),
-        (Probe::Program("oathtool"), "oathtool"),
+        SLAPD,
+        LDAPMODIFY,
+        OATHTOOL,
         (Probe::File("/usr/sbin/samba"), "samba"),
         (Probe::File("/usr/share/samba/setup"), "samba-ad-provision"),
         (Probe::File("/usr/share/doc/samba-dsdb-modules"), "samba-dsdb-modules"),

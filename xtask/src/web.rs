@@ -29,8 +29,8 @@ const TEST_SUFFIX: &str = ".test.js";
 const TEST_CONCURRENCY: &str = "--test-concurrency=2";
 
 /// The test files of the suite `browser`. All others belong to `browser-extended`.
-const EVERYDAY_TESTS: [&str; 8] =
-    ["conversation", "firefox", "input", "interop", "messaging", "storage", "tabs", "workday"];
+const EVERYDAY_TESTS: [&str; 9] =
+    ["conversation", "firefox", "input", "interop", "messaging", "releases", "storage", "tabs", "workday"];
 
 /// How the page is built.
 #[derive(Clone, Copy, PartialEq, Eq)]
