@@ -42,6 +42,8 @@ pub mod original;
 pub mod query;
 pub mod query_pool;
 pub mod raft_log;
+#[cfg(test)]
+mod released;
 mod schema;
 pub mod search;
 mod sqlite;

@@ -21,8 +21,10 @@ const APPLICATION_ID: i32 = 0x536d_7261;
 /// continue theirs, so that such a build refuses a newer file instead of treating it as damaged.
 pub(super) const BASELINE_VERSION: u32 = 27;
 
-/// The baseline schema, followed by one migration per later format version. Released steps never change.
-pub(super) const MIGRATIONS: &[&str] = &[include_str!("schema.sql"), include_str!("schema_0_2.sql")];
+/// The baseline schema, followed by one migration per later format version. Only the last step may change, and only
+/// until its release.
+pub(super) const MIGRATIONS: &[&str] =
+    &[include_str!("schema.sql"), include_str!("schema_0_2.sql"), include_str!("schema_0_3.sql")];
 
 /// Newest format that this build knows.
 pub(super) const VERSION: u32 = BASELINE_VERSION + MIGRATIONS.len() as u32 - 1;

@@ -1,0 +1,1 @@
+-- What release 0.3.0 adds to the schema. It follows the conventions of schema.sql.
