@@ -147,7 +147,7 @@ fn act_as_service(args: &RunArgs) -> io::Result<()> {
 fn usable_data_dir(given: Option<PathBuf>) -> Result<PathBuf, Failure> {
     let directory = data_dir(given);
     node_storage::refuse_pre_release(&directory.join("state.db")).map_err(Failure::usage)?;
-    node_consensus::cluster::format::refuse_newer(&directory).map_err(Failure::usage)?;
+    node_consensus::cluster::identity::refuse_newer_format(&directory).map_err(Failure::usage)?;
     Ok(directory)
 }
 

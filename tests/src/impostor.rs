@@ -363,8 +363,20 @@ impl StolenKeys {
             PeerRequest::Reaches { node: 7 },
             PeerRequest::Remove { node: claimed, by: "thief", now: false },
         ];
-        let hello =
-            Hello { node: claimed, cluster_version: 1, incarnation, end: None, last_known: None, trusted: true };
+        let hello = Hello {
+            node: claimed,
+            cluster_version: CLUSTER_VERSION,
+            incarnation,
+            end: None,
+            last_known: None,
+            trusted: true,
+        };
         ask_as_node(victim, &self.as_node(claimed), &frame(&encode(&hello)), &requests)
     }
+}
+
+/// ALPN of a join request to this release.
+#[must_use]
+pub fn alpn_join() -> Vec<u8> {
+    format!("samira-join/v{CLUSTER_VERSION}").into_bytes()
 }

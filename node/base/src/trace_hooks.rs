@@ -23,6 +23,8 @@ pub enum Step<'a> {
     Truncated,
     /// The oldest entries are dropped from the log.
     Purged,
+    /// This node answers the requests of a member that has this cluster version.
+    Linked(u16),
     /// This node sends a vote request, or grants a vote.
     Voted(Vote),
     /// This node sends an append under this vote.
@@ -82,10 +84,10 @@ pub enum EdgeCase {
     LateAppendContradictsCommit,
     /// A node retries as many writes as it may have in flight, while further writes are queued.
     FullPipelineRetried,
-    /// A node gives up a write because it has learned that a voter runs an older release.
-    WriteTooNewForVoter,
-    /// A node writes at an older cluster version than it otherwise would, because it does not know a voter's release.
-    UnknownVoterHoldsVersionBack,
+    /// A node refuses the link of a member that runs another release.
+    OtherReleaseRefused,
+    /// A node ends a client's session, because the majority of the voters runs another release.
+    ClientSentToOtherRelease,
     /// A new snapshot cancels the transfer of an earlier one.
     SnapshotDisplaced,
     /// The stream of a snapshot fails before the last byte.

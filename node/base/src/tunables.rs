@@ -161,16 +161,15 @@ impl Tunables {
     }
 }
 
-/// Highest cluster version that this process applies. It is process-wide, and set before anything is applied. Tests
-/// lower it to emulate older releases.
+/// Cluster version of this process, set before anything is applied. Tests lower it to emulate an older release.
 static SUPPORTED_VERSION: AtomicU16 = AtomicU16::new(CLUSTER_VERSION);
 
-/// The highest cluster version that this process can apply: [`CLUSTER_VERSION`], or a lower one in tests.
+/// The cluster version of this process: [`CLUSTER_VERSION`], or a lower one in tests.
 pub fn cluster_version() -> u16 {
     SUPPORTED_VERSION.load(Ordering::Relaxed)
 }
 
-/// Lowers the supported cluster version, so that the process acts like an older release. For tests only, before
+/// Lowers the cluster version, so that the process acts like an older release. For tests only, before
 /// anything is applied.
 pub fn set_cluster_version(version: u16) {
     SUPPORTED_VERSION.store(version.min(CLUSTER_VERSION), Ordering::Relaxed);

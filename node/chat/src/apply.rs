@@ -105,8 +105,7 @@ fn apply_batch<S: Rows>(
 /// Applies the new commands of a run, and answers retried ones from the cached outcomes.
 ///
 /// A command that does not decode is refused, along with all commands after it, because the start of the next one is
-/// unknown. All of them count as applied. A cluster command above the entry's cluster version is refused in the same
-/// way, to match builds that cannot decode it. Every build can skip a write, so [`dispatch`] checks its version.
+/// unknown. All of them count as applied.
 fn apply_run<S: Rows>(state: &mut Recorded<'_, S>, batch: &Batch<'_>, run: &Run<'_>) -> Result<Vec<Outcome>, S::Error> {
     let &Batch { time_ms, cluster_version, .. } = batch;
     // Leaders do not accept such a run. If one is in the log nevertheless, nobody waits for so many outcomes.
@@ -123,8 +122,6 @@ fn apply_run<S: Rows>(state: &mut Recorded<'_, S>, batch: &Batch<'_>, run: &Run<
 
     for offset in 0..u64::from(run.count) {
         let command = rest.and_then(|bytes| postcard::take_from_bytes::<Command<'_>>(bytes).ok());
-        let command = command
-            .filter(|(command, _)| matches!(command, Command::Write { .. }) || command.since() <= cluster_version);
         rest = command.as_ref().map(|(_, remaining)| *remaining);
         let seq = run.first_seq.checked_add(offset);
         let outcome = match (dedup::classify(position, writer.epoch, seq, state.outcomes_kept()), seq) {

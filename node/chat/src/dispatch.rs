@@ -57,8 +57,7 @@ fn into_outcome<E>(result: Result<Outcome, Rejection<E>>) -> Result<Outcome, E> 
 
 fn write<S: State>(state: &mut S, at: Context, auth: Auth, raw: RawOp<'_>) -> RuleResult<S> {
     let at = Context { user: authenticate(state, auth)?, ..at };
-    // An op above the entry's cluster version counts as unknown, as it is to builds of that version.
-    let op = AnyOp::decode(raw).filter(|op| raw.since() <= at.cluster_version && op.authorize(auth));
+    let op = AnyOp::decode(raw).filter(|op| op.authorize(auth));
     match auth {
         Auth::Sequenced { device, seq } => {
             apply_once(state, Context { writer: Writer { device, epoch: EPOCH }, seq, ..at }, op)

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use wire::limits::{NAME_CHARS_MAX, NAME_KEY_BYTES_MAX};
 use wire::replication::command::{Outcome, Refusal, Writer};
-use wire::replication::op::VERSION_0_2;
+use wire::replication::op::{VERSION_0_2, VERSION_0_3};
 
 use crate::state::{Lookup, Rows, State, User};
 
@@ -24,10 +24,16 @@ pub struct Context {
 }
 
 impl Context {
-    /// Whether the entry is applied by the rules of release 0.2.0. It is false for entries that release 0.1.0 has
-    /// written, and for as long as one voter runs that release. Such entries must apply as they always did.
+    /// Whether release 0.2.0 or a later one has written the entry. What this selects is frozen: a stored entry always
+    /// applies as it did.
     pub(crate) fn has_0_2_rules(self) -> bool {
         self.cluster_version >= VERSION_0_2
+    }
+
+    /// Whether release 0.3.0 or a later one has written the entry. A changed rule asks this, and keeps its former
+    /// behaviour for older entries. A new op need not, because no older entry holds it.
+    pub fn has_0_3_rules(self) -> bool {
+        self.cluster_version >= VERSION_0_3
     }
 }
 

@@ -13,6 +13,7 @@ use node_base::fairness::network::Network;
 use node_base::fairness::quota::{FairQuota, QuotaPermit};
 use node_base::fairness::reservation::{self, Busy};
 use node_base::limits::{GRPC_CALLS_MAX, GRPC_REQUEST_BYTES_MAX};
+use node_consensus::raft::election::leader::Leadership;
 use tokio::time::Sleep;
 use tonic::body::Body;
 use tonic::codegen::BoxFuture;
@@ -25,6 +26,7 @@ use super::long_events::LongEvents;
 use super::socket::Peer;
 use super::status::{CODE, code_of, refusal};
 use crate::connection::bridge::{Answers, ConnKey, Origin};
+use crate::service::v2::ON_STANDBY;
 
 /// Timeout for receiving a request. The largest takes 50 s at 5 KB/s.
 const GRPC_REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
@@ -38,6 +40,9 @@ const GRPC_LONG_EVENTS_BYTES_MAX: usize = 8 << 20;
 
 /// Prefix of the paths of v2 calls.
 const V2: &str = "/samira.v2.Chat/";
+
+/// Prefix of the paths of the legacy chat calls.
+const LEGACY: &str = "/chat.ChatService/";
 
 /// Path of the call whose request is a stream of any length.
 const WRITES: &str = "/samira.v2.Chat/Write";
@@ -58,16 +63,18 @@ pub(super) struct Gate<S> {
     /// Bytes of long events in streams.
     events: FairQuota<Network>,
     answers: Answers,
+    leadership: Leadership,
 }
 
 impl<S> Gate<S> {
-    pub(super) fn new(inner: S, answers: Answers) -> Gate<S> {
+    pub(super) fn new(inner: S, answers: Answers, leadership: Leadership) -> Gate<S> {
         Gate {
             inner,
             calls: FairQuota::new(GRPC_CALLS_MAX),
             bytes: FairQuota::new(GRPC_REQUESTS_BYTES_MAX),
             events: FairQuota::new(GRPC_LONG_EVENTS_BYTES_MAX),
             answers,
+            leadership,
         }
     }
 }
@@ -106,12 +113,16 @@ where
                 return Box::pin(async move { Ok(status.into_http()) });
             }
         }
+        let path = request.uri().path();
+        let is_v2 = path.starts_with(V2);
+        if (is_v2 || path.starts_with(LEGACY)) && self.leadership.is_on_standby() {
+            let status = refusal(Code::Unavailable, ON_STANDBY);
+            return Box::pin(async move { Ok(status.into_http()) });
+        }
         let (Some(call), Some(bytes)) = (self.calls.take(network, 1), self.bytes.take(network, 0)) else {
             let status = refusal(Code::Busy, "too many concurrent calls; try again");
             return Box::pin(async move { Ok(status.into_http()) });
         };
-        let path = request.uri().path();
-        let is_v2 = path.starts_with(V2);
         let streams = path == WRITES;
         let reserved = self.reserve(&request);
         let events = if path == EVENTS { self.events.take(network, 0) } else { None };

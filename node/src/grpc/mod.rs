@@ -146,8 +146,9 @@ async fn serve(parts: Parts, stopped: watch::Receiver<bool>) -> Result<(), tonic
             .register_encoded_file_descriptor_set(proto::DESCRIPTORS)
             .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
     };
+    let replication = legacy::replication::Observer::new(leadership.clone(), node_names);
     let mut server = Server::builder()
-        .layer(tower::layer::layer_fn(move |inner| Gate::new(inner, answers.clone())))
+        .layer(tower::layer::layer_fn(move |inner| Gate::new(inner, answers.clone(), leadership.clone())))
         .max_concurrent_streams(GRPC_CALLS_PER_CONNECTION_MAX)
         .http2_max_header_list_size(GRPC_HEADER_BYTES_MAX)
         .initial_stream_window_size(GRPC_WINDOW_BYTES)
@@ -155,7 +156,6 @@ async fn serve(parts: Parts, stopped: watch::Receiver<bool>) -> Result<(), tonic
         .http2_keepalive_interval(Some(GRPC_KEEP_ALIVE))
         .http2_keepalive_timeout(Some(GRPC_KEEP_ALIVE_TIMEOUT));
     let chat = legacy::Service::new(legacy_calls, legacy);
-    let replication = legacy::replication::Observer::new(leadership, node_names);
     let v2 = v2::Service::new(calls);
     let mut router = server
         .add_service(ChatServiceServer::new(chat).max_decoding_message_size(GRPC_REQUEST_BYTES_MAX))

@@ -23,6 +23,7 @@ use node_base::task;
 use node_consensus::cluster::identity::{ADMIN_SOCKET, LOCK, remove_if_exists};
 use node_consensus::cluster::passphrase;
 use node_consensus::files::census::Census;
+use node_consensus::quic::release::OtherRelease;
 use node_consensus::raft::election::leader::Quorum;
 use node_consensus::raft::monitor::clocks::is_skewed;
 use node_consensus::raft::monitor::forks::Fork;
@@ -247,15 +248,18 @@ pub struct Status {
     /// Whether messages are refused, because no majority has free disk space.
     #[serde(default)]
     pub disks_full: bool,
-    /// The highest cluster version that all voters support.
+    /// Cluster version of this node.
     #[serde(default, rename = "rule_level")]
     pub cluster_version: u16,
     /// Whether the cluster could have an administrator, and has none who can log in.
     #[serde(default)]
     pub needs_administrator: bool,
-    /// Whether a rotation of the CA has begun and is not finished. `None` if the node is of release 0.1.0.
+    /// Whether a rotation of the CA has begun and is not finished.
     #[serde(default)]
-    pub rotates_ca: Option<bool>,
+    pub rotates_ca: bool,
+    /// What to do about members that run another release, in words. It is also one of the warnings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upgrade: Option<String>,
     /// Replication of the attached files. `None` if they could not be counted, which a warning says.
     #[serde(flatten)]
     pub files: Option<Census>,
@@ -313,6 +317,9 @@ pub struct MemberStatus {
     /// Release of the member, if it has reported one since the answering node started.
     #[serde(default)]
     pub release: Option<String>,
+    /// Set if the member answers, but has no link because it runs another release than the answering node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub other_release: Option<OtherRelease>,
     /// Reason for which the answering node refuses the member, or cannot rely on it.
     #[serde(default, rename = "trouble", skip_serializing_if = "Option::is_none")]
     pub fault: Option<String>,
@@ -343,7 +350,18 @@ impl MemberStatus {
         let note = note.or(skewed);
         let connected = unreached_for.is_none();
         let Member { name, address, .. } = member;
-        MemberStatus { id, name, address, voter, connected, clock_ahead_ms: ahead_ms, note, fault: None, release: None }
+        MemberStatus {
+            id,
+            name,
+            address,
+            voter,
+            connected,
+            clock_ahead_ms: ahead_ms,
+            note,
+            fault: None,
+            release: None,
+            other_release: None,
+        }
     }
 
     /// The member's error with its name and address, for a list of warnings.

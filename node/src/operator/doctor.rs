@@ -21,8 +21,6 @@ use node_consensus::raft::monitor::write_check::WRITE_CHECK_TIMEOUT;
 use node_consensus::trust::WRONG_SERVER;
 use node_storage::free_space;
 use serde::{Deserialize, Serialize};
-use wire::replication::command::CLUSTER_VERSION;
-use wire::replication::op::VERSION_0_2;
 
 use super::admin::{self, AskError, Examined, MemberStatus, Members, Request, Status, WriteChecked};
 use super::banner::no_administrator;
@@ -234,17 +232,17 @@ impl Findings {
             Some(warning) => self.fail("majority", warning),
             None => self.pass("majority", format!("{} of {} voters are reached", quorum.reached, quorum.voters)),
         }
-        if status.cluster_version == CLUSTER_VERSION {
-            self.pass("release", "all voters support the newest cluster version");
-        } else {
-            self.fail("release", "a server runs an older release, so new features are disabled: upgrade it");
+        match &status.upgrade {
+            Some(upgrade) => self.fail("release", upgrade),
+            None => self.pass("release", "no server is known to run another release"),
         }
         // No fault, because an operator can do everything that an administrator can.
         if status.needs_administrator {
             self.pass("administrator", no_administrator(&NODE.to_string(), &status.data_dir));
         }
-        // Member and backup warnings are reported by their own checks.
+        // The warnings about members, releases and backups are reported by their own checks.
         let mut beside: Vec<String> = status.members.iter().filter_map(MemberStatus::warning).collect();
+        beside.extend(status.upgrade.clone());
         beside.extend(status.backups.as_ref().and_then(BackupStatus::warning));
         for warning in status.warnings.iter().filter(|warning| !beside.contains(warning)) {
             self.fail("warning", warning);
@@ -268,8 +266,9 @@ impl Findings {
 
     /// Reports the state of a member. `behind` holds the ids of the members that did not apply the test write.
     fn of_member(&mut self, status: &Status, member: &MemberStatus, behind: &[String]) {
-        // A fork has its own warning. The advice of `check_member` would blame the firewall.
-        if !member.connected && status.forks.iter().any(|fork| fork.id == member.id) {
+        // A fork and another release have findings of their own. The advice of `check_member` would blame the firewall.
+        let has_forked = !member.connected && status.forks.iter().any(|fork| fork.id == member.id);
+        if has_forked || member.other_release.is_some() {
             return;
         }
         let what = format!("{} at {}", member.name, member.address);
@@ -307,10 +306,6 @@ impl Findings {
     }
 
     fn of_relay(&mut self, directory: &Path, status: &Status) {
-        // Calls need this version, and a server of release 0.1.0 would not understand the requests.
-        if status.cluster_version < VERSION_0_2 {
-            return;
-        }
         let urls = match admin::ask::<TurnStatus>(directory, &Request::Turn { change: None }) {
             Ok(relay) if relay.turn_urls.is_empty() => return,
             Ok(relay) => relay.turn_urls,

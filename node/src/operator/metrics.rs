@@ -66,11 +66,7 @@ fn gauges(registry: &mut Registry, status: &Status, measured: &Measured) {
     gauge("samira_voters", "servers that vote", status.quorum.voters as f64);
     gauge("samira_voters_needed", "voters that a write needs", status.quorum.needed as f64);
     gauge("samira_voters_reached", "voters that this server reaches, itself included", status.quorum.reached as f64);
-    gauge(
-        "samira_cluster_version",
-        "highest cluster version that all voters support",
-        f64::from(status.cluster_version),
-    );
+    gauge("samira_cluster_version", "cluster version of this server", f64::from(status.cluster_version));
     gauge(
         "samira_warnings",
         "warnings that `node status` shows",

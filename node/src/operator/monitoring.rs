@@ -50,6 +50,16 @@ pub struct Condition {
     pub name: &'static str,
     /// Reason why it does not hold, if so.
     pub failure: Option<String>,
+    /// Whether the server counts as ready despite the failure, because a rolling upgrade must go on. Load balancers
+    /// ask for `/readyz?strict`, which waives nothing.
+    pub is_waived: bool,
+}
+
+impl Condition {
+    /// A condition that is not waived.
+    pub fn new(name: &'static str, failure: Option<String>) -> Self {
+        Self { name, failure, is_waived: false }
+    }
 }
 
 /// Facts that monitoring asks a node for.
@@ -89,7 +99,7 @@ impl Monitored for Joining {
     type Error = NotJoined;
 
     async fn readiness(&self) -> Vec<Condition> {
-        vec![Condition { name: "vote", failure: Some(NotJoined.to_string()) }]
+        vec![Condition::new("vote", Some(NotJoined.to_string()))]
     }
 
     async fn metrics(&self) -> Result<String, Self::Error> {
@@ -155,8 +165,12 @@ async fn answer(
     match request.uri().path() {
         "/livez" => page(StatusCode::OK, PLAIN, "ok\n".into()),
         "/readyz" => {
-            let is_verbose = request.uri().query().is_some_and(|query| query.split('&').any(|part| part == "verbose"));
-            let (ready, text) = readiness(&node.readiness().await, is_verbose);
+            let has_flag = |flag| request.uri().query().is_some_and(|query| query.split('&').any(|part| part == flag));
+            let mut conditions = node.readiness().await;
+            if has_flag("strict") {
+                conditions.iter_mut().for_each(|condition| condition.is_waived = false);
+            }
+            let (ready, text) = readiness(&conditions, has_flag("verbose"));
             let text = if ready || is_authorized { text } else { "not ready\n".into() };
             page(if ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE }, PLAIN, text)
         }
@@ -184,15 +198,16 @@ fn names_this_machine(host: Option<&HeaderValue>) -> bool {
 /// that fail.
 fn readiness(conditions: &[Condition], is_verbose: bool) -> (bool, String) {
     let mut text = String::new();
-    for Condition { name, failure } in conditions {
+    for Condition { name, failure, is_waived } in conditions {
         match failure {
+            Some(why) if *is_waived => writeln!(text, "{name} waived: {why}"),
             Some(why) => writeln!(text, "{name} failed: {why}"),
             None if is_verbose => writeln!(text, "{name} ok"),
             None => Ok(()),
         }
         .expect("text grows");
     }
-    let ready = conditions.iter().all(|condition| condition.failure.is_none());
+    let ready = conditions.iter().all(|condition| condition.failure.is_none() || condition.is_waived);
     if ready && !is_verbose {
         text.push_str("ok\n");
     }
@@ -238,12 +253,14 @@ mod tests {
 
     #[test]
     fn readiness_lists_failed_conditions() {
-        let condition = |name, failure: Option<&str>| Condition { name, failure: failure.map(str::to_owned) };
+        let condition = |name, failure: Option<&str>| Condition::new(name, failure.map(str::to_owned));
         let fine = [condition("leader", None), condition("disk", None)];
         assert_eq!(readiness(&fine, false), (true, "ok\n".into()));
         assert_eq!(readiness(&fine, true), (true, "leader ok\ndisk ok\n".into()));
         let full = [condition("leader", None), condition("disk", Some("it is full"))];
         assert_eq!(readiness(&full, false), (false, "disk failed: it is full\n".into()));
         assert_eq!(readiness(&full, true), (false, "leader ok\ndisk failed: it is full\n".into()));
+        let upgraded = [Condition { is_waived: true, ..condition("leader", Some("there is none")) }];
+        assert_eq!(readiness(&upgraded, false), (true, "leader waived: there is none\nok\n".into()));
     }
 }

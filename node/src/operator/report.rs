@@ -187,7 +187,11 @@ fn member_rows(text: &mut String, members: &[MemberStatus], mark: impl Fn(&Membe
     let width = members.iter().map(|member| member.name.len()).max().unwrap_or(0);
     for member in members {
         let votes = if member.voter { "voter" } else { "learner" };
-        let link = if member.connected { "" } else { ", not reached" };
+        let link = match member.other_release {
+            Some(release) => format!(", runs {release}"),
+            None if member.connected => String::new(),
+            None => ", not reached".to_owned(),
+        };
         let mark = member.release.iter().map(|release| format!(", release {release}")).chain([mark(member)]);
         let mark: String = mark.collect();
         writeln!(text, "  {:<width$}  {:<21}  {votes}{link}{mark}", member.name, member.address).expect("text grows");

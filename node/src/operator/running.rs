@@ -18,6 +18,7 @@ use chat_state::state::Lookup as _;
 use node_base::env::Clock;
 use node_base::limits::{JOIN_CODE_LIFETIME, JOIN_CODE_LIFETIME_MAX};
 use node_base::program::NODE;
+use node_base::tunables::cluster_version;
 use node_consensus::cluster::addresses::interfaces;
 use node_consensus::cluster::identity::{DataDir, Identity};
 use node_consensus::files::census::{Census, NOT_COUNTED};
@@ -136,7 +137,8 @@ impl Administration for RunningNode {
         Ok(match request {
             Request::Status => Answer::new(self.status().await?),
             Request::Readiness => {
-                let failures = self.readiness().await.into_iter().filter_map(|condition| condition.failure);
+                let conditions = self.readiness().await.into_iter().filter(|condition| !condition.is_waived);
+                let failures = conditions.filter_map(|condition| condition.failure);
                 Answer::new(Readiness { failures: failures.collect() })
             }
             Request::JoinCode { valid_s } => Answer::new(self.new_code(valid_s.map(Duration::from_secs)).await?),
@@ -216,6 +218,7 @@ impl RunningNode {
         // The log is read after the state, which is therefore never shown ahead of the log.
         let indexes = self.consensus.indexes();
         let forks = self.consensus.forks.forks();
+        let upgrade = leadership.release_split().map(|split| split.warning());
         Ok(Status {
             name: self.identity.name.clone(),
             role: role.to_owned(),
@@ -248,9 +251,10 @@ impl RunningNode {
                 .waits_for()
                 .or_else(|| leader.is_none().then(|| leadership.waiting_for())),
             disks_full: !self.consensus.space.has_free_space(),
-            cluster_version: leadership.cluster_version(),
+            cluster_version: cluster_version(),
             needs_administrator,
-            rotates_ca: Some(self.ca_rotation_warning().is_some()),
+            rotates_ca: self.ca_rotation_warning().is_some(),
+            upgrade: upgrade.clone(),
             files: census.ok(),
             backups: self.schedule.as_ref().map(Schedule::status),
             admin_http: self.admin_http,
@@ -268,7 +272,7 @@ impl RunningNode {
                 .chain(disk)
                 .chain(file_warnings)
                 .chain(self.consensus.space.warnings(leadership))
-                .chain(self.consensus.rollback_guard.older_releases())
+                .chain(upgrade)
                 .chain(self.ca_rotation_warning())
                 .chain(self.records.unreadable().iter().map(ToString::to_string))
                 .chain(self.web.warnings())
@@ -451,8 +455,10 @@ impl Monitored for RunningNode {
 
     async fn readiness(&self) -> Vec<Condition> {
         let leadership = &self.consensus.leadership;
-        let condition = |name, failure| Condition { name, failure };
+        let condition = Condition::new;
         let no_leader = (!self.consensus.is_current().await).then(|| leadership.waiting_for());
+        // An orchestrator upgrades the next server only when this one is ready.
+        let needs_next_upgrade = leadership.release_split().is_some_and(|split| split.needs_next_upgrade());
         let copying = || (!leadership.votes()).then(|| "this server is catching up".to_owned());
         let waits = self.consensus.rollback_guard.waits_for().or_else(copying);
         let files = if no_leader.is_none() { self.consensus.files.check_caught_up().await.err() } else { None };
@@ -462,7 +468,7 @@ impl Monitored for RunningNode {
         let forks = &self.consensus.forks;
         let fork = forks.forks().first().filter(|_| forks.is_on_smaller_side()).map(Fork::warning);
         vec![
-            condition("majority", no_leader),
+            Condition { is_waived: needs_next_upgrade, ..condition("majority", no_leader) },
             condition("history", fork),
             condition("vote", waits),
             condition("files", files.map(|error| error.to_string())),
@@ -493,7 +499,8 @@ impl RunningNode {
             let ahead_ms = self.consensus.clocks.ahead_ms(member.id);
             let fault = self.consensus.rollback_guard.fault(member.id);
             let release = self.consensus.settings.release_of(member.id);
-            MemberStatus { fault, release, ..MemberStatus::new(member, voter, unreached_for, ahead_ms) }
+            let other_release = leadership.other_release(member.id);
+            MemberStatus { fault, release, other_release, ..MemberStatus::new(member, voter, unreached_for, ahead_ms) }
         };
         leadership.members().into_iter().map(status).collect()
     }

@@ -55,6 +55,9 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// Whether a majority confirms the leader now, even if this node lags behind.
     fn confirm_leader(&self) -> impl Future<Output = bool> + Send;
 
+    /// Whether clients must use other servers; see [`node_consensus::raft::election::leader::Leadership::is_on_standby`].
+    fn is_on_standby(&self) -> bool;
+
     /// Whether the databases may grow; see [`node_consensus::raft::monitor::disk_space`].
     fn has_free_space(&self) -> bool;
 

@@ -276,6 +276,10 @@ impl Cluster for RealCluster {
         self.consensus.reads.confirm_leader().await
     }
 
+    fn is_on_standby(&self) -> bool {
+        self.consensus.leadership.is_on_standby()
+    }
+
     fn has_free_space(&self) -> bool {
         self.consensus.space.has_free_space()
     }
@@ -328,11 +332,13 @@ impl Cluster for RealCluster {
             Ordering::Equal => ". If another server fails, nobody can send",
             Ordering::Greater => "",
         };
-        let down = members.iter().filter(|member| !member.is_reached);
+        let is_down = |id| !leadership.reaches(id) && leadership.other_release(id).is_none();
+        let down = leadership.members().into_iter().filter(|(member, _)| is_down(member.id));
         let down = down
-            .map(|member| format!("Server {} is down. Start it again, or replace it{consequence}", member.node.name));
+            .map(|(member, _)| format!("Server {} is down. Start it again, or replace it{consequence}", member.name));
         let full = (!space.has_free_space()).then(|| "Nobody can send, because the disks are full".to_owned());
         let warnings = (down.chain(full).chain(forks.forks().into_iter().map(|fork| fork.warning())))
+            .chain(leadership.release_split().map(|split| split.warning()))
             .chain(jump.as_ref().map(Jump::warning))
             .chain(alerts.own())
             .chain(others)
@@ -450,6 +456,9 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                 _ = ticks.tick() => {
                     self.v2.note_time(clock.monotonic());
                     self.backend.report_refusals();
+                    if self.backend.cluster.is_on_standby() {
+                        self.send_clients_away();
+                    }
                 }
                 batch = batches.recv() => match batch {
                     Some(batch) => {
@@ -534,6 +543,16 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
         // nothing reads the bytes again.
         bytes.fill(0);
         std::hint::black_box(&bytes);
+    }
+
+    /// Ends the sessions that began before this node went on standby. Later ones end after their greeting.
+    fn send_clients_away(&mut self) {
+        for session in self.sessions.all_v2() {
+            self.v2.send_away(session);
+        }
+        for session in self.sessions.all_legacy() {
+            self.legacy.send_away(session);
+        }
     }
 
     fn written(&mut self, Completion { ticket, result }: Completion) {

@@ -101,6 +101,14 @@ impl Sessions {
         })
     }
 
+    /// All sessions of the legacy dialect.
+    pub(super) fn all_legacy(&mut self) -> impl Iterator<Item = &mut LegacySession> {
+        self.by_conn.values_mut().filter_map(|session| match session {
+            Session::Legacy(session) => Some(session.as_mut()),
+            _ => None,
+        })
+    }
+
     /// Handles the end of a client's sending side. Most such clients have left, so their passwords are hashed last.
     pub(super) fn ended(&mut self, conn: ConnId) {
         match self.by_conn.get_mut(&conn) {

@@ -19,8 +19,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wire::dump;
 use wire::replication::command::{
-    AdminRefusal, Batch, CLUSTER_VERSION, CaStage, Command, FileRefusal, MessageRefusal, Outcome, Reach, Refusal,
-    RoomRefusal, Run, Writer,
+    AdminRefusal, Batch, CaStage, Command, FileRefusal, MessageRefusal, Outcome, Reach, Refusal, RoomRefusal, Run,
+    Writer,
 };
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
 use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
@@ -320,7 +320,6 @@ fn commands_match_the_goldens() {
     ];
     for (name, command) in &commands {
         golden(&format!("command_{name}"), command, &mut Vec::new());
-        assert!(command.since() <= CLUSTER_VERSION, "{name}");
     }
     // Zeros are a valid content of every variant, so this finds all that exist.
     for variant in 0..0x80 {

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use data_encoding::BASE32_NOPAD_NOCASE;
 use harness::cluster::{Cluster, Join, Node};
-use harness::impostor::{Impostor, StolenKeys, frame, say, server_config};
+use harness::impostor::{Impostor, StolenKeys, alpn_join, frame, say, server_config};
 use harness::{WAIT_TIMEOUT, runtime, wait_for, wait_until};
 use quinn::crypto::rustls::QuicServerConfig;
 use quinn::{Connection, Endpoint, EndpointConfig, TokioRuntime};
@@ -16,6 +16,7 @@ use rcgen::{CertificateParams, KeyPair};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::json;
+use wire::replication::command::CLUSTER_VERSION;
 use wire::replication::entry::Member;
 use wire::replication::join::{JoinRefusal, JoinReply, JoinRequest};
 use wire::replication::rpc::{Hello, Incarnation};
@@ -74,7 +75,7 @@ struct FakeServer {
 
 impl FakeServer {
     fn start(chain: Vec<CertificateDer<'static>>, key: PrivateKeyDer<'static>) -> Self {
-        let config = server_config(chain, key, &[b"samira-join/7", b"samira-peer/6"]);
+        let config = server_config(chain, key, &[&alpn_join(), b"samira-peer/6"]);
         let config = quinn::ServerConfig::with_crypto(Arc::new(QuicServerConfig::try_from(config).expect("QUIC")));
         let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
         let address = socket.local_addr().expect("bound");
@@ -218,7 +219,7 @@ fn replayed_join_code_is_refused_to_an_impostor_and_to_a_removed_node() {
     let replay = |to: &Node, key: &KeyPair| {
         let csr = CertificateParams::default().serialize_request(key).unwrap().der().to_vec();
         let request = JoinRequest { secret: secret.clone(), csr, member: member.clone(), named: true };
-        say(to.address(), b"samira-join/7", None, &frame(&encode(&request)))
+        say(to.address(), &alpn_join(), None, &frame(&encode(&request)))
     };
     for to in &cluster.nodes {
         let reply = decode::<JoinReply>(&replay(to, &KeyPair::generate().unwrap())[4..]).unwrap();
@@ -252,7 +253,14 @@ fn impostor_peer_gets_no_data_and_changes_nothing() {
     // These are the names in the cluster's own certificates, once for an unknown node and once for this node.
     let hello = |id: u64| {
         let incarnation = Incarnation { number: 9, id: [9; 16] };
-        frame(&encode(&Hello { node: id, cluster_version: 1, incarnation, end: None, last_known: None, trusted: true }))
+        frame(&encode(&Hello {
+            node: id,
+            cluster_version: CLUSTER_VERSION,
+            incarnation,
+            end: None,
+            last_known: None,
+            trusted: true,
+        }))
     };
     let victim = u64::from_str_radix(node_id, 16).unwrap();
     for id in [7, victim] {
@@ -260,17 +268,17 @@ fn impostor_peer_gets_no_data_and_changes_nothing() {
         let impostor = Impostor::new(&names);
         assert_eq!(say(node.address(), b"samira-peer/6", Some(&impostor), &hello(id)), b"");
         // A joining node needs no certificate, and is refused with a forged one.
-        assert_eq!(say(node.address(), b"samira-join/7", Some(&impostor), &hello(id)), b"");
+        assert_eq!(say(node.address(), &alpn_join(), Some(&impostor), &hello(id)), b"");
     }
     // Without a certificate a node accepts only a request to join, and refuses it without a valid code.
     assert_eq!(say(node.address(), b"samira-peer/6", None, &hello(7)), b"");
     // Other bytes may happen to form such a request, which is then refused.
-    let reply = say(node.address(), b"samira-join/7", None, &hello(7));
+    let reply = say(node.address(), &alpn_join(), None, &hello(7));
     assert!(reply.len() < 16, "a refusal is a few bytes: {reply:?}");
-    assert_eq!(say(node.address(), b"samira-join/7", None, &u32::MAX.to_be_bytes()), b"");
+    assert_eq!(say(node.address(), &alpn_join(), None, &u32::MAX.to_be_bytes()), b"");
     let member = Member { id: 7, address: "127.0.0.1:1".into(), name: "x".into() };
     let request = JoinRequest { secret: vec![0; 10], csr: vec![0x30; 100], member, named: true };
-    let reply = say(node.address(), b"samira-join/7", None, &frame(&encode(&request)));
+    let reply = say(node.address(), &alpn_join(), None, &frame(&encode(&request)));
     assert!(!reply.is_empty() && reply.len() < 16, "a refusal is a few bytes: {reply:?}");
 
     let after = wait_for("the node to answer", || node.status());

@@ -6,7 +6,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
 use harness::cluster::{Cluster, Node};
-use harness::impostor::{StolenKeys, frame, say};
+use harness::impostor::{StolenKeys, alpn_join, frame, say};
 use harness::wait_until;
 use rcgen::{CertificateParams, KeyPair};
 use serde_json::Value;
@@ -45,7 +45,7 @@ impl Joiner {
             member: Member { id: self.id, address: "127.0.0.1:9".into(), name: "thief".into() },
             named: true,
         };
-        let answer = say(to.address(), b"samira-join/7", None, &frame(&encode(&request)));
+        let answer = say(to.address(), &alpn_join(), None, &frame(&encode(&request)));
         decode_prefix(&answer[4..]).unwrap().0
     }
 }

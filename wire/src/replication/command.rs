@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 pub use super::op::CLUSTER_VERSION;
-use super::op::{Auth, RawOp, VERSION_0_2};
+use super::op::{Auth, RawOp};
 use crate::v2::admin::Setting;
 
 /// Content of one log entry: the runs of several writers, applied in order under one timestamp.
@@ -193,35 +193,6 @@ pub enum CaStage {
     Adopted,
     /// This CA is the only one.
     Sole,
-}
-
-impl Command<'_> {
-    /// Lowest cluster version at which the command can take effect. In an entry of a lower version it is refused.
-    #[must_use]
-    pub fn since(&self) -> u16 {
-        match self {
-            Command::Write { op, .. } => op.since(),
-            Command::SeedPolicy(values) if values.iter().any(|&(setting, _)| setting == Setting::Calls) => VERSION_0_2,
-            Command::Void
-            | Command::AddJoinCode { .. }
-            | Command::ConsumeJoinCode { .. }
-            | Command::RemoveNode { .. }
-            | Command::SetNodeKey { .. }
-            | Command::DevicesSeen { .. }
-            | Command::ExpireDevices { .. }
-            | Command::SkipNumbers { .. }
-            | Command::SetCaStage { .. }
-            | Command::RevokeAll { .. }
-            | Command::Restored
-            | Command::SeedPolicy(_)
-            | Command::LogOutAll
-            | Command::PurgeRoom { .. }
-            | Command::Expire { .. }
-            | Command::EraseMessages { .. }
-            | Command::SetClusterRecord { .. }
-            | Command::FileStored { .. } => 0,
-        }
-    }
 }
 
 /// Outcome of one command. The state keeps recent ones, so variants are only ever appended, as are those of

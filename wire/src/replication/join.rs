@@ -169,7 +169,7 @@ pub enum DiscoveryReply {
     },
 }
 
-/// Frame after a [`DiscoveryReply`] with [`PeerState::Member`]. Release 0.1.0 does not send it.
+/// Frame after a [`DiscoveryReply`] with [`PeerState::Member`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterView {
     /// Whether the answering member has a leader, so that a majority of the cluster is running.

@@ -38,42 +38,15 @@ const OTHER_OPS: &[(&str, u16)] = &[
     ("set_calls", 128),
 ];
 
-/// Newest cluster version that this build can apply. An entry with a higher version stops the node, which could
-/// otherwise diverge. A release raises it if it adds an op or a command, or changes a rule (docs/adr/0033).
-pub const CLUSTER_VERSION: u16 = VERSION_0_2;
+/// Cluster version of this release, under which it writes log entries. Every release has a version of its own, and
+/// servers of different versions refuse each other's links (docs/adr/0033).
+pub const CLUSTER_VERSION: u16 = VERSION_0_3;
 
 /// Cluster version of release 0.2.0. Release 0.1.0 has version 1.
 pub const VERSION_0_2: u16 = 2;
 
-/// Tags of the ops that not every cluster version has, each with the version that added it.
-///
-/// Version 0 is synthetic. No release has it, and tests upgrade from it.
-const ADDED: &[(u16, u16)] = &[
-    (tag_of("pin"), 1),
-    (tag_of("block"), 1),
-    (tag_of("forget_files"), 1),
-    (tag_of("restore_access"), VERSION_0_2),
-    (tag_of("count_attempt"), VERSION_0_2),
-    (tag_of("accept_attempt"), VERSION_0_2),
-    (tag_of("follow_source"), VERSION_0_2),
-    (tag_of("reserve_for_directory"), VERSION_0_2),
-    (tag_of("claim_reservation"), VERSION_0_2),
-    (tag_of("provider_sign_in"), VERSION_0_2),
-    (tag_of("checkpoint_date"), VERSION_0_2),
-    (tag_of("confirm_date"), VERSION_0_2),
-    (tag_of("request_backup"), VERSION_0_2),
-    (tag_of("download_backup"), VERSION_0_2),
-    (tag_of("record_replacement"), VERSION_0_2),
-    (tag_of("post_webhook_with_mentions"), VERSION_0_2),
-    (tag_of("mark_unread_from"), VERSION_0_2),
-    (tag_of("board"), VERSION_0_2),
-    (tag_of("set_alarms"), VERSION_0_2),
-    (tag_of("alarm"), VERSION_0_2),
-    (tag_of("answer"), VERSION_0_2),
-    (tag_of("end_alarm"), VERSION_0_2),
-    (tag_of("set_calls"), VERSION_0_2),
-    (tag_of("set_meeting_url"), VERSION_0_2),
-];
+/// Cluster version of release 0.3.0.
+pub const VERSION_0_3: u16 = 3;
 
 /// Length of [`OPS`]. It may grow, because a tag is a varint in the log.
 const TAGS_MAX: usize = 160;
@@ -132,17 +105,6 @@ pub struct RawOp<'a> {
 impl core::fmt::Debug for RawOp<'_> {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         f.debug_struct("RawOp").field("tag", &self.tag).finish_non_exhaustive()
-    }
-}
-
-impl RawOp<'_> {
-    /// Cluster version that introduced the op; `u16::MAX` if this build does not know the tag.
-    #[must_use]
-    pub fn since(&self) -> u16 {
-        match OPS.get(usize::from(self.tag)) {
-            Some(Some(_)) => ADDED.iter().find(|(tag, _)| *tag == self.tag).map_or(0, |&(_, since)| since),
-            _ => u16::MAX,
-        }
     }
 }
 

@@ -24,11 +24,13 @@ pub struct Vote {
 }
 
 /// Peer handshake: the first frame on every connection between nodes, in both directions.
+///
+/// Its layout never changes, because servers of different releases recognise each other by it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello {
     /// Id of the sending node, for which its certificate must be valid.
     pub node: u64,
-    /// Newest cluster version that the sender can apply.
+    /// Cluster version of the sender. A link opens only between servers of the same version.
     pub cluster_version: u16,
     /// Incarnation of the sender.
     pub incarnation: Incarnation,

@@ -25,7 +25,7 @@ use crate::state::{Change, Lookup, Revocation, Rows, State};
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum External<'a> {
     /// Creates an account for an external user who logs in for the first time. The sign-up policy does not apply.
-    /// Nodes propose it only while a voter runs release 0.1.0, which lacks [`FollowSource`](super::FollowSource).
+    /// Only stored entries hold it; nodes propose [`FollowSource`](super::FollowSource).
     Provision(#[serde(borrow)] Signup<'a>),
     /// `Link(user, identity)` links the existing account with the id `user` to an external identity.
     Link(u64, #[serde(borrow)] StoredCredential<&'a str>),

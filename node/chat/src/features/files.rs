@@ -181,8 +181,7 @@ pub(super) fn are_valid(files: &[Attachment]) -> bool {
         && files.iter().all(|one| one.is_bounded() && one.blobs().all(|blob| keys.insert(blob.file)))
 }
 
-/// Refuses attachments that a voter of release 0.1.0 cannot decode. It refuses the whole op then, and all replicas must have
-/// the same outcome.
+/// In an entry of release 0.1.0, refuses the attachments that it could not decode. Stored entries apply as they did.
 pub(super) fn require_decodable<E>(files: &[Attachment], at: Context) -> Result<(), Rejection<E>> {
     require(at.has_0_2_rules() || !files.iter().any(Attachment::is_described), Refusal::Malformed)
 }

@@ -9,8 +9,6 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::identity::{IDENTITY, JOINING};
-
 /// The format that this release writes. Releases 0.1.0 and 0.2.0 wrote the same files, without the key.
 const FORMAT: u32 = 1;
 
@@ -36,18 +34,12 @@ impl<'c, T> Versioned<'c, T> {
     }
 }
 
-/// Refuses the data directory of a newer release, without writing anything.
-///
-/// # Errors
-/// [`NewerFormat`]. A file that is unreadable or damaged is left to the code that uses it.
-pub fn refuse_newer(directory: &Path) -> Result<(), NewerFormat> {
-    for name in [IDENTITY, JOINING] {
-        let path = directory.join(name);
-        if let Some(found) = format_of(&path).filter(|&found| found > FORMAT) {
-            return Err(NewerFormat { path, found });
-        }
+/// Refuses a [`Versioned`] file of a newer release. One that is unreadable or damaged is left to the code that uses it.
+pub(super) fn refuse_newer(path: PathBuf) -> Result<(), NewerFormat> {
+    match format_of(&path) {
+        Some(found) if found > FORMAT => Err(NewerFormat { path, found }),
+        _ => Ok(()),
     }
-    Ok(())
 }
 
 fn format_of(path: &Path) -> Option<u32> {

@@ -59,7 +59,7 @@ pub const ADMIN_SOCKET: &str = "admin.sock";
 pub const IDENTITY: &str = "node.json";
 
 /// File with the id of a joining node that has not been admitted yet.
-pub(super) const JOINING: &str = "joining.json";
+const JOINING: &str = "joining.json";
 
 /// Name of the file with the cross-signatures that this node presents.
 const CROSS_SIGNATURES: &str = "endorsements";
@@ -162,6 +162,15 @@ impl IdentityError {
             _ => None,
         }
     }
+}
+
+/// Refuses the data directory of a newer release, without writing anything.
+///
+/// # Errors
+/// [`NewerFormat`].
+pub fn refuse_newer_format(directory: &Path) -> Result<(), NewerFormat> {
+    format::refuse_newer(directory.join(IDENTITY))?;
+    format::refuse_newer(directory.join(JOINING))
 }
 
 fn is_database(path: &Path) -> bool {
@@ -287,7 +296,7 @@ impl DataDir {
     /// # Errors
     /// It cannot be created, restricted, written or locked, or a newer release has written it.
     pub fn open(path: &Path, entropy: Entropy) -> Result<Self, IdentityError> {
-        format::refuse_newer(path)?;
+        refuse_newer_format(path)?;
         let at = |path: &Path| {
             let path = path.to_owned();
             |source| IdentityError::Directory { path, source }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use node_base::limits::{LINK_IDLE_TIMEOUT, PEER_STREAMS_MAX};
-use quinn::crypto::rustls::QuicClientConfig;
+use quinn::crypto::rustls::{HandshakeData, QuicClientConfig};
 use quinn::{ClientConfig, ConnectError, Connection, ConnectionError, TransportConfig, VarInt};
 use rustls::pki_types::CertificateDer;
 
@@ -36,6 +36,8 @@ pub(super) mod close {
     /// `node recover` or `node restore` at this end has removed the other node. Unlike [`REMOVED`], no majority of the
     /// old cluster has agreed to that.
     pub(in crate::quic) const SUPERSEDED: u32 = 7;
+    /// The two nodes run different releases. The reason is the cluster version of this end, in two bytes, big-endian.
+    pub(in crate::quic) const OTHER_RELEASE: u32 = 8;
 }
 
 impl HelloRejection {
@@ -54,6 +56,12 @@ impl HelloRejection {
 pub(super) fn certificate_of(connection: &Connection) -> Option<CertificateDer<'static>> {
     let identity = connection.peer_identity()?;
     identity.downcast::<Vec<CertificateDer<'static>>>().ok()?.into_iter().next()
+}
+
+/// The protocol (ALPN) that the handshake has chosen.
+pub(super) fn protocol_of(connection: &Connection) -> Vec<u8> {
+    let handshake = connection.handshake_data().and_then(|data| data.downcast::<HandshakeData>().ok());
+    handshake.and_then(|data| data.protocol).unwrap_or_default()
 }
 
 /// Public key that the other end of a connection has proven.
@@ -111,10 +119,9 @@ pub(super) fn is_starting(reason: &ConnectionError) -> bool {
 }
 
 /// Error for a server that does not speak the peer protocol. A joining node answers only probes until it is admitted.
-pub(super) const NOT_A_MEMBER_YET: &str = "that server has not joined a cluster yet (if it has, compare the versions)";
+pub(super) const NOT_A_MEMBER_YET: &str = "that server has not joined a cluster yet";
 
-/// Whether ALPN negotiation failed. The other side then has a different role (joining node or member) than expected, or
-/// another version of the protocol.
+/// Whether ALPN negotiation failed. The other side then has a different role (joining node or member) than expected.
 pub(super) fn is_alpn_mismatch(error: &ConnectionError) -> bool {
     let refused = quinn::TransportErrorCode::crypto(NO_APPLICATION_PROTOCOL);
     matches!(error, ConnectionError::ConnectionClosed(close) if close.error_code == refused)

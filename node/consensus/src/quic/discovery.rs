@@ -32,7 +32,7 @@ const REPLY: &[u8] = b"EXPORTER-samira-discovery-reply";
 pub struct Answer {
     /// State of the server.
     pub state: PeerState,
-    /// Its cluster, if it is a member of one. A member that is starting or runs release 0.1.0 sends none.
+    /// Its cluster, if it is a member of one. A member that is starting sends none.
     pub view: Option<ClusterView>,
 }
 

@@ -16,8 +16,7 @@ use node_base::limits::{
     DIAL_TIMEOUT, FATAL_EXIT_DELAY, HANDSHAKES_MAX, JOIN_CONNECTIONS_MAX, JOIN_TIMEOUT, PEER_STREAMS_MAX,
 };
 use node_base::task;
-use node_base::trace_hooks::{self, EdgeCase};
-use quinn::crypto::rustls::HandshakeData;
+use node_base::trace_hooks::{self, EdgeCase, Step};
 use quinn::{Connection, EndpointConfig, Incoming, RecvStream, VarInt};
 use quinn_proto::HashedConnectionIdGenerator;
 use rustls::pki_types::CertificateDer;
@@ -29,7 +28,7 @@ use wire::replication::join::{CaCertificates, ClusterView, JoinReply, JoinReques
 use wire::replication::rpc::{CrossSignatures, Heartbeat, Hello, KnownAddress, PeerReply};
 
 use super::address_book::Arrivals;
-use super::connection::{STARTING, certificate_of, client_config, close, transport};
+use super::connection::{STARTING, certificate_of, client_config, close, protocol_of, transport};
 use super::dial;
 use super::dialler::Dialler;
 use super::discovery;
@@ -38,10 +37,11 @@ use super::frame::{encode_frame, expect_message, read_frame, read_message, write
 use super::handshakes::{HandshakeSlot, unless_displaced};
 use super::incarnations::{HelloRejection, PeerRegistry};
 use super::peer::{self, Lane, Peer};
+use super::release;
 use crate::trust::certificate;
 use crate::trust::chains::{Chains, Credentials, TlsError};
 use crate::trust::setup;
-use crate::trust::setup::{ALPN_DISCOVERY, ALPN_FORK, ALPN_JOIN, ALPN_PEER};
+use crate::trust::setup::{ALPN_DISCOVERY, ALPN_FORK, ALPN_PEER};
 
 /// How long a stopping server keeps retransmitting the close of its links. QUIC would take up to nine round trips, and
 /// a process stall counts as a round trip.
@@ -71,7 +71,7 @@ pub enum Admission {
         cross_signers: BTreeSet<u64>,
     },
     /// This node is still starting and cannot decide yet.
-    NotYet,
+    Starting,
     /// The node was removed from the cluster. The name is that of the server on which an operator asked for it.
     Removed(String),
     /// `node recover` or `node restore` on this node has removed it.
@@ -414,12 +414,8 @@ async fn serve<H: Handler>(
     join_permits: &Semaphore,
 ) -> io::Result<()> {
     let connection = tokio::time::timeout(DIAL_TIMEOUT, incoming).await??;
-    let protocol = connection
-        .handshake_data()
-        .and_then(|data| data.downcast::<HandshakeData>().ok())
-        .and_then(|data| data.protocol)
-        .unwrap_or_default();
-    if protocol == ALPN_JOIN {
+    let protocol = protocol_of(&connection);
+    if protocol == setup::alpn_join() {
         if certificate_of(&connection).is_some() {
             // Joining nodes have no certificate.
             reject(&connection, &Admission::Unknown);
@@ -491,7 +487,11 @@ async fn serve<H: Handler>(
             return Ok(());
         }
     };
+    if release::refuse_other(&hello, &connection).is_some() {
+        return Ok(());
+    }
     write_frame(&mut send, &answer).await?;
+    trace_hooks::emit(Step::Linked(hello.cluster_version));
     let _arrived = us.arrivals.arrive(hello.node, &connection);
     handler.arrived(hello.node);
     task::spawn(answer_datagrams(handler.clone(), connection.clone(), hello.node));
@@ -519,7 +519,7 @@ fn reject(connection: &Connection, admission: &Admission) {
     match admission {
         Admission::Removed(by) => connection.close(VarInt::from_u32(close::REMOVED), by.as_bytes()),
         Admission::Superseded => connection.close(VarInt::from_u32(close::SUPERSEDED), b"superseded by a recovery"),
-        Admission::NotYet => connection.close(VarInt::from_u32(close::REFUSED), STARTING),
+        Admission::Starting => connection.close(VarInt::from_u32(close::REFUSED), STARTING),
         _ => connection.close(VarInt::from_u32(close::REFUSED), b"not a member of this cluster"),
     }
 }

@@ -14,7 +14,9 @@ use rustls::pki_types::CertificateDer;
 use wire::limits::PEER_FRAME_BYTES_MAX;
 use wire::replication::join::{CaCertificates, JoinReply, JoinRequest, KnownPeers};
 
-use super::connection::{NOT_A_MEMBER_YET, client_config, close_when_silent, explain_connect_error, is_alpn_mismatch};
+use super::connection::{
+    NOT_A_MEMBER_YET, client_config, close_when_silent, explain_connect_error, is_alpn_mismatch, protocol_of,
+};
 use super::dial;
 use super::frame::{encode_frame, read_message, write_frame};
 use crate::trust::certificate;
@@ -24,6 +26,13 @@ use crate::trust::setup;
 
 /// Handshake timeout of a joining node: four times [`ROUND_TRIP_MAX`]. QUIC's own timeout grows with every late answer.
 const JOIN_DIAL_TIMEOUT: Duration = Duration::from_secs(6);
+
+/// Error for a member that admits no server of this release.
+const OTHER_RELEASE: &str = concat!(
+    "it runs another release than this server (",
+    env!("CARGO_PKG_VERSION"),
+    "); install the same release on both. The join code is still valid"
+);
 
 /// A connection from a node without a certificate.
 #[derive(Debug)]
@@ -45,7 +54,7 @@ pub(super) async fn reach(address: &str, pin: Pin) -> Result<Reached, JoinError>
 /// Returns the pin of the CA that the node at `address` presents, if that node proves one of `keys`. The node presents
 /// the CA `preferred` as long as that CA is active.
 pub async fn ca_of_member(address: &str, preferred: Pin, keys: &[Fingerprint]) -> Option<Pin> {
-    let client = client_config(setup::unverified_join_client(setup::ALPN_JOIN).ok()?);
+    let client = client_config(setup::unverified_join_client(&setup::alpn_join()).ok()?);
     let reached = connect(address, certificate::pinned_name(preferred, "join"), client).await.ok()?;
     let chain = reached.connection.peer_identity()?.downcast::<Vec<CertificateDer<'static>>>().ok()?;
     let [own, ca] = &chain[..] else { return None };
@@ -89,6 +98,10 @@ pub async fn ask_to_join(
     request: impl FnOnce(IpAddr) -> Option<JoinRequest>,
 ) -> Result<(JoinReply, CertificateDer<'static>, KnownPeers), JoinError> {
     let Reached { endpoint, connection, local } = reach(address, pin).await?;
+    if protocol_of(&connection) != setup::alpn_join() {
+        // This is worth retrying: the other servers of a rolling upgrade are about to get this release.
+        return Err(JoinError::Unreachable(io::Error::other(OTHER_RELEASE)));
+    }
     let ca = connection
         .peer_identity()
         .and_then(|identity| identity.downcast::<Vec<CertificateDer<'static>>>().ok())

@@ -12,6 +12,7 @@
 //! * [`handshakes`]: the limit on unauthenticated connections.
 //! * [`link_stats`], [`congestion`]: link statistics and congestion control.
 //! * [`incarnations`]: the incarnation at the other end of each link, and clone detection.
+//! * [`release`]: refuses members that run another release.
 //! * [`join_client`], [`probe`]: the join request, and the reachability check before the join code is consumed.
 //! * [`discovery`]: asks the servers with the same cluster secret for their state, and for a join code.
 //! * [`responder`]: the endpoint of a node that is not a member yet.
@@ -35,4 +36,5 @@ pub mod join_client;
 pub mod link_stats;
 pub mod peer;
 pub mod probe;
+pub mod release;
 pub mod responder;

@@ -5,10 +5,10 @@
 //! resets it, and the lane opens a new one.
 
 use std::collections::HashMap;
-use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+use std::{io, mem};
 
 use node_base::env::Clock;
 use node_base::host::unmapped;
@@ -30,6 +30,7 @@ use super::dialler::Dialler;
 use super::frame::{encode_frame, expect_message, read_frame, write_frame};
 use super::incarnations::{KeyCheck, Registration, answers_now, close_as_dead};
 use super::link_stats::LinkStats;
+use super::release::{self, OtherRelease};
 use crate::trust::WRONG_SERVER;
 use crate::trust::fingerprint::Fingerprint;
 
@@ -116,6 +117,8 @@ struct Shared {
     stats: LinkStats,
     /// End of the last link, or the time at which dialling began.
     lost: Mutex<Instant>,
+    /// The peer's release, if that has failed the last attempt to connect.
+    other_release: Mutex<Option<OtherRelease>>,
     /// Notified when the peer has dialled this node.
     arrived: Notify,
 }
@@ -174,7 +177,13 @@ impl Peer {
         let clock = dialler.clock;
         let addresses = watch::Sender::new(addresses);
         let lost = Mutex::new(clock.now());
-        let shared = Arc::new(Shared { addresses, stats: LinkStats::default(), lost, arrived: Notify::new() });
+        let shared = Arc::new(Shared {
+            addresses,
+            stats: LinkStats::default(),
+            lost,
+            other_release: Mutex::default(),
+            arrived: Notify::new(),
+        });
         let dialling = task::spawn(keep_connected(dialler, id, shared.clone(), connected)).abort_handle();
         Peer { clock, id, shared, connection, streams: Mutex::default(), dialling }
     }
@@ -187,6 +196,11 @@ impl Peer {
     /// Whether a link to the peer is open.
     pub fn is_connected(&self) -> bool {
         self.connection.borrow().is_some()
+    }
+
+    /// The release of a peer that answers, but has no link because it runs another release than this node.
+    pub fn other_release(&self) -> Option<OtherRelease> {
+        *self.shared.other_release.lock().expect("nobody panics while holding this lock")
     }
 
     /// Measurements of the link to the peer.
@@ -372,20 +386,37 @@ impl Peer {
     }
 }
 
+/// How a member has answered this node's hello.
+enum Answer {
+    Link(Connection, Registration),
+    /// The member runs, but the connection was closed because of its release.
+    OtherRelease(OtherRelease),
+}
+
 async fn keep_connected(
     dialler: Arc<Dialler>,
     id: u64,
     shared: Arc<Shared>,
     connected: watch::Sender<Option<Connection>>,
 ) {
-    let Shared { addresses, stats, lost, arrived } = &*shared;
+    let Shared { addresses, stats, lost, other_release, arrived } = &*shared;
     let mut known = addresses.subscribe();
     let mut backoff = DIAL_BACKOFF_MIN;
     let mut last_error = String::new();
     let mut new = true;
     loop {
-        match dial_concurrently(&dialler, id, &mut known, arrived).await {
-            Ok(((connection, registration), address)) => {
+        let dialled = dial_concurrently(&dialler, id, &mut known, arrived).await;
+        let release = if let Ok((Answer::OtherRelease(release), _)) = dialled { Some(release) } else { None };
+        let former_release =
+            mem::replace(&mut *other_release.lock().expect("nobody panics while holding this lock"), release);
+        match dialled {
+            Ok((Answer::OtherRelease(release), address)) => {
+                if former_release != Some(release) {
+                    tracing::warn!(peer = format_args!("{id:016x}"), %address, "no link, because that server runs {release}");
+                }
+                last_error = String::new();
+            }
+            Ok((Answer::Link(connection, registration), address)) => {
                 stats.measured(connection.rtt());
                 tracing::info!(peer = format_args!("{id:016x}"), %address, "connected");
                 backoff = DIAL_BACKOFF_MIN;
@@ -445,7 +476,7 @@ async fn dial_concurrently(
     id: u64,
     known: &mut watch::Receiver<AddressBook>,
     arrived: &Notify,
-) -> io::Result<((Connection, Registration), SocketAddr)> {
+) -> io::Result<(Answer, SocketAddr)> {
     let mut attempts = JoinSet::new();
     let many = async {
         loop {
@@ -468,10 +499,9 @@ async fn dial_concurrently(
     with_dial_timeout(many).await
 }
 
-async fn dial(dialler: Arc<Dialler>, id: u64, remote: SocketAddr) -> io::Result<(Connection, Registration)> {
+async fn dial(dialler: Arc<Dialler>, id: u64, remote: SocketAddr) -> io::Result<Answer> {
     let connection = dialler.connect_peer(id, remote).await?;
-    let registration = authenticate(&dialler, id, &connection).await?;
-    Ok((connection, registration))
+    authenticate(&dialler, id, &connection).await
 }
 
 /// Returns the id of the member that answers at an address.
@@ -479,7 +509,7 @@ pub(super) async fn visit(dialler: Arc<Dialler>, remote: SocketAddr) -> io::Resu
     let attempt = async {
         let connection = dialler.connect_any(remote).await?;
         let id = dialler.member_at(&connection).ok_or_else(|| io::Error::other("its certificate has no node id"))?;
-        let _registration = authenticate(&dialler, id, &connection).await?;
+        let _answer = authenticate(&dialler, id, &connection).await?;
         Ok(id)
     };
     with_dial_timeout(attempt).await
@@ -491,7 +521,7 @@ async fn with_dial_timeout<T>(attempt: impl Future<Output = io::Result<T>>) -> i
 }
 
 /// Checks the peer's key and exchanges hellos. If the connection is closed instead, the reason may concern this node.
-async fn authenticate(dialler: &Dialler, id: u64, connection: &Connection) -> io::Result<Registration> {
+async fn authenticate(dialler: &Dialler, id: u64, connection: &Connection) -> io::Result<Answer> {
     if dialler.has_own_key(connection) {
         // The other end never answers a hello with its own node id. The hello is sent only to learn the close reason.
         let _ = exchange_hellos(dialler, dialler.node, connection, KeyCheck::Unknown).await;
@@ -505,17 +535,20 @@ async fn authenticate(dialler: &Dialler, id: u64, connection: &Connection) -> io
         // Nothing from an impostor is believed, not even its reason for closing.
         return Err(io::Error::other(WRONG_SERVER));
     }
-    let registration = exchange_hellos(dialler, id, connection, key_check).await;
+    let answer = exchange_hellos(dialler, id, connection, key_check).await;
     if key_check == KeyCheck::Unknown {
-        return registration;
+        return answer;
     }
-    if let (Err(_), Some(reason)) = (&registration, connection.close_reason()) {
+    if let (Err(_), Some(reason)) = (&answer, connection.close_reason()) {
         dialler.ended(id, connection.remote_address(), &reason);
         if is_starting(&reason) {
             return Err(io::Error::other(NOT_A_MEMBER_YET));
         }
+        if let Some(release) = OtherRelease::of_close(&reason) {
+            return Ok(Answer::OtherRelease(release));
+        }
     }
-    registration
+    answer
 }
 
 /// Sends this node's hello and checks the answer.
@@ -527,7 +560,7 @@ async fn exchange_hellos(
     id: u64,
     connection: &Connection,
     key_check: KeyCheck,
-) -> io::Result<Registration> {
+) -> io::Result<Answer> {
     let (mut send, mut recv) = connection.open_bi().await?;
     write_frame(&mut send, &encode_frame(&dialler.registry.hello(id))).await?;
     // A member that knows this node stops reading after the hello.
@@ -539,5 +572,9 @@ async fn exchange_hellos(
     if key_check == KeyCheck::Unknown {
         return Err(io::Error::other(format!("unknown node {id:016x} answered")));
     }
-    dialler.register(&answer, connection).await
+    let registration = dialler.register(&answer, connection).await?;
+    Ok(match release::refuse_other(&answer, connection) {
+        Some(release) => Answer::OtherRelease(release),
+        None => Answer::Link(connection.clone(), registration),
+    })
 }

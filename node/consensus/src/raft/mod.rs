@@ -25,6 +25,7 @@
 //! * [`membership::addresses`], [`monitor::clocks`], [`monitor::settings`], [`monitor::disk_space`], [`io::gossip`]:
 //!   reports and gossip that bypass the log.
 //! * [`monitor::date`], [`monitor::distance`]: detection of a jump of all clocks, and of members at another site.
+//! * [`monitor::releases`]: members that run another release, during an upgrade.
 //! * [`monitor::write_check`]: the test write of `node doctor`.
 
 pub mod adapter;
@@ -466,7 +467,7 @@ impl Consensus {
         )?;
         peers.set_reached_before(data.reached());
         let contact = LeaderContact::new(clock);
-        let network = Network { clock, peers: peers.clone(), log: log.clone(), transfers: transfers.clone() };
+        let network = Network { clock, peers: peers.clone(), log: log.clone(), transfers };
         let me = Member { id: identity.node, address: identity.address.clone(), name: identity.name.clone() };
         let raft = start_raft(identity, &me, network, &log, machine).await?;
         data.begun(identity)?;
@@ -490,11 +491,6 @@ impl Consensus {
         let date = DateGuard::new(leadership.clone(), clocks.clone(), reads.clone(), proposer.clone());
         fault_latch.guard("checking the date", date.clone().monitor());
         task::spawn(monitor::distance::keep_leader_near_majority(raft.clone(), leadership.clone()));
-        task::spawn(monitor::older_release::let_older_voter_send_snapshots(
-            raft.clone(),
-            leadership.clone(),
-            transfers,
-        ));
         let own = track_own_address(me, listed, identity, listen, &leadership, data, fault_latch);
         let space = Space::new(clock, disk.clone(), fault_latch.clone());
         let queries = Queries::start(&state_path, QUERY_THREADS, fault_latch.clone())?.beside(apply.clone());

@@ -96,7 +96,7 @@ impl Handler for PeerServer {
         certificate: CertificateDer<'static>,
         cross_signatures: impl Future<Output = CrossSignatures> + Send,
     ) -> Admission {
-        let Some(parts) = self.parts.get() else { return Admission::NotYet };
+        let Some(parts) = self.parts.get() else { return Admission::Starting };
         if let Some(removed) = parts.remover.roster.borrow().completed_removal(node) {
             let is_superseded = parts.admission.identity.superseded.contains(&node);
             return if is_superseded { Admission::Superseded } else { Admission::Removed(removed.by.clone()) };

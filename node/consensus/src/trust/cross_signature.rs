@@ -26,8 +26,7 @@ pub enum Purpose {
 }
 
 impl Purpose {
-    /// The purpose that a cross-signature states. The signature is not checked. Release 0.1.0 signs every key as that of
-    /// a peer.
+    /// The purpose that a cross-signature states. The signature is not checked.
     pub fn of(cross_signature: &CrossSignature, cluster_id: &str) -> Self {
         let certificate = CertificateDer::from(cross_signature.certificate.as_slice());
         if certificate::has_name(&certificate, successor_name(cluster_id)) { Self::Successor } else { Self::Peer }

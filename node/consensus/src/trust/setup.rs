@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use node_base::tunables::cluster_version;
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use rustls::client::WantsClientCert;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
@@ -14,10 +15,8 @@ use super::chains::{Chains, Credentials, TlsError, provider, provider_for_client
 use super::fingerprint::Pin;
 use super::verifier::Expected;
 
-/// ALPN of links between admitted nodes. A build with an incompatible log format has another number.
+/// ALPN of links between admitted nodes. It is the same in every release; the hello then tells releases apart.
 pub const ALPN_PEER: &[u8] = b"samira-peer/6";
-/// ALPN of a join request. Its number changes with that of [`ALPN_PEER`].
-pub const ALPN_JOIN: &[u8] = b"samira-join/7";
 /// ALPN of the leader's reachability check of a joining node; see [`crate::quic::probe`].
 pub const ALPN_PROBE: &[u8] = b"samira-probe/1";
 /// ALPN of a request with the cluster secret; see [`crate::quic::discovery`].
@@ -32,6 +31,11 @@ pub const ALPN_GRPC: &[u8] = b"h2";
 /// ALPN of browsers. They also offer HTTP/2, which a node speaks only for gRPC.
 pub const ALPN_WEB: &[u8] = b"http/1.1";
 
+/// ALPN of a join request. It has the cluster version, so a server of another release never gets to use its join code.
+pub fn alpn_join() -> Vec<u8> {
+    format!("samira-join/v{}", cluster_version()).into_bytes()
+}
+
 /// Clock for rustls that always shows [`VALIDATION_TIME`].
 #[derive(Debug)]
 struct NoClock;
@@ -45,7 +49,7 @@ impl TimeProvider for NoClock {
 /// Settings of the accepting side of QUIC.
 ///
 /// Whoever shows a certificate has to prove its key, and is checked by that key after the handshake. A joining node
-/// ([`ALPN_JOIN`]) shows none.
+/// ([`alpn_join`]) shows none.
 ///
 /// # Errors
 /// The cryptography of this build cannot do QUIC.
@@ -54,7 +58,8 @@ pub fn server(chains: Arc<Chains>) -> Result<QuicServerConfig, TlsError> {
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .with_client_cert_verifier(Arc::new(Expected::Anybody))
         .with_cert_resolver(chains);
-    config.alpn_protocols = vec![ALPN_PEER.to_vec(), ALPN_JOIN.to_vec(), ALPN_DISCOVERY.to_vec(), ALPN_FORK.to_vec()];
+    // A joining node offers the first two, and the order here decides.
+    config.alpn_protocols = vec![alpn_join(), ALPN_PEER.to_vec(), ALPN_DISCOVERY.to_vec(), ALPN_FORK.to_vec()];
     Ok(config.try_into()?)
 }
 
@@ -119,10 +124,13 @@ pub fn node_client(credentials: &Credentials, protocol: &[u8]) -> Result<QuicCli
 
 /// Settings to dial a member as a joining node, which knows nothing but the pin of the CA.
 ///
+/// A member of another release chooses [`ALPN_PEER`]. That tells it apart from a server that is no member, which fails the
+/// handshake.
+///
 /// # Errors
 /// The cryptography of this build cannot do QUIC.
 pub fn join_client(pin: Pin) -> Result<QuicClientConfig, TlsError> {
-    pinned_client(Expected::IssuedBy(pin), &[ALPN_JOIN])
+    pinned_client(Expected::IssuedBy(pin), &[&alpn_join(), ALPN_PEER])
 }
 
 /// Settings as [`join_client`], for a caller that authenticates the server after the handshake.

@@ -55,6 +55,7 @@ use self::pages::Deletion;
 use self::session::{LegacySession, Stage, Waiting};
 use super::backend::{Backend, Cluster};
 use super::sessions::Sessions;
+use super::v2::ON_STANDBY;
 use super::work::{SessionTicket, Work};
 use crate::connection::bridge::{AnswerMemory, ConnId, Outgoing};
 
@@ -96,6 +97,11 @@ impl<C: Cluster> Legacy<C> {
     pub(super) fn malformed(&mut self, session: &mut LegacySession, error: DecodeError) {
         session.keep_malformed(error);
         self.proceed(session);
+    }
+
+    /// Closes the connection because this node is on standby. The dialect has no message for that.
+    pub(super) fn send_away(&mut self, session: &LegacySession) {
+        self.work.out.push(Outgoing::push(session.client.conn, Vec::new()).closing(true));
     }
 
     pub(super) fn closed(&mut self, session: &LegacySession) {
@@ -175,6 +181,7 @@ impl<C: Cluster> Legacy<C> {
     fn begin_frame(&mut self, session: &mut LegacySession, frame: &mut [u8]) {
         match session.stage {
             Stage::Ending => {}
+            Stage::Hello if self.work.backend.cluster.is_on_standby() => refuse_hello(session, ON_STANDBY),
             Stage::Hello => hello(session, frame),
             Stage::Open => match session.client.codec.decode_request(frame) {
                 Err(error) => malformed(session, error),
@@ -264,12 +271,13 @@ fn hello(session: &mut LegacySession, frame: &mut [u8]) {
             session.stage = Stage::Open;
             answer(session, reply::hello(codec, &HelloReply { status: Status::Connected, message }));
         }
-        None => {
-            session.stage = Stage::Ending;
-            let refusal = HelloReply { status: Status::Error, message: text::CLIENT_ID_REQUIRED };
-            answer(session, reply::last(codec, &refusal));
-        }
+        None => refuse_hello(session, text::CLIENT_ID_REQUIRED),
     }
+}
+
+fn refuse_hello(session: &mut LegacySession, message: &str) {
+    session.stage = Stage::Ending;
+    answer(session, reply::last(session.client.codec, &HelloReply { status: Status::Error, message }));
 }
 
 /// Reports the error as the last reply of the connection.

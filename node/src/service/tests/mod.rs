@@ -76,6 +76,7 @@ struct Inner {
     gate: Option<oneshot::Receiver<()>>,
     submitted: usize,
     has_free_space: bool,
+    is_on_standby: bool,
     relay: Option<turn::Relay>,
 }
 
@@ -141,6 +142,10 @@ impl Cluster for FakeCluster {
             gate.await.unwrap();
         }
         self.inner.lock().unwrap().freshness
+    }
+
+    fn is_on_standby(&self) -> bool {
+        self.inner.lock().unwrap().is_on_standby
     }
 
     fn has_free_space(&self) -> bool {
@@ -263,6 +268,7 @@ impl Server {
             gate: None,
             submitted: 0,
             has_free_space: true,
+            is_on_standby: false,
             relay: None,
         };
         let cluster = FakeCluster { clock, inner: Arc::new(Mutex::new(inner)) };

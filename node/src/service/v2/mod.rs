@@ -81,6 +81,9 @@ use crate::connection::bridge::{AnswerMemory, CallOptions, Outgoing};
 
 pub(super) use self::shared::V2;
 
+/// What a client of any dialect is told while the majority of the voters runs another release than this node.
+pub(crate) const ON_STANDBY: &str = "this server waits for an upgrade to finish; connect to another one";
+
 /// Delay before a failed read of changes is retried.
 const FEED_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 

@@ -22,6 +22,7 @@ use wire::v2::item::Node;
 use wire::v2::reply::Welcome;
 use wire::v2::{Code, Event, List, Reply, request};
 
+use super::ON_STANDBY;
 use super::accounts::Authenticate;
 use super::calls::check;
 use super::dispatch::{self, IdempotentWrite, Plan};
@@ -39,6 +40,7 @@ use crate::service::backend::{Cluster, NodeAddress, NodeNames};
 use crate::service::client_clocks::ClientClock;
 use crate::service::stall::StallDetector;
 use crate::service::work::Work;
+use node_base::trace_hooks::{self, EdgeCase};
 
 /// Retry-after hint, in milliseconds, for a write on a read-only session.
 const RECHECK_HINT_MS: u64 = 1000;
@@ -144,6 +146,9 @@ impl<C: Cluster> V2<C> {
                     session.reply(id, welcome).with_idle_timeout(Duration::from_millis(tunables().silence_ms_max));
                 session.machine.handle_answered(id);
                 self.work.out.push(reply.in_dialect(session.client.codec));
+                if self.work.backend.cluster.is_on_standby() {
+                    self.send_away(session);
+                }
             }
             Plan::Done => self.answer(session, id, &Ok(answer::done())),
             Plan::Write(write) => self.write(session, id, write),
@@ -369,6 +374,15 @@ impl<C: Cluster> V2<C> {
         session.machine.end();
         session.ending.get_or_insert_with(|| Box::new(why));
         self.close_if_done(session);
+    }
+
+    /// Ends the session because this node is on standby, so that its client moves to another node.
+    pub(in crate::service) fn send_away(&mut self, session: &mut V2Session) {
+        // Before the greeting the client has not learnt the other addresses.
+        if session.machine.version().is_some() && !session.machine.is_ending() {
+            trace_hooks::reached(EdgeCase::ClientSentToOtherRelease);
+            self.end(session, Rejection::new(Code::Unavailable, ON_STANDBY));
+        }
     }
 
     fn close_if_done(&mut self, session: &mut V2Session) {

@@ -105,7 +105,7 @@ impl StateDb {
 
     fn around(connection: Connection, path: PathBuf) -> rusqlite::Result<StateDb> {
         let progress = Progress::load_or_begin(&connection)?;
-        let roster = Roster::load(&connection, &progress.membership, progress.cluster_version)?;
+        let roster = Roster::load(&connection, &progress.membership)?;
         let hashes = Hashes::default();
         hashes.replaced(applied_hash(&progress));
         let (usage, files, cache, removed_texts) = Default::default();
@@ -350,7 +350,7 @@ impl OpenState<'_, '_> {
         let OpenState { connection, tx, watchers } = self;
         let present = watchers.listener.as_ref().map(|listener| listener.audience.present()).unwrap_or_default();
         let mut effects = Effects::new(present.clone());
-        let before = (tx.progress.membership_log_id, tx.progress.cluster_version);
+        let before = tx.progress.membership_log_id;
         let mut applied = Vec::new();
         let mut kept = Vec::new();
         for entry in entries {
@@ -362,7 +362,7 @@ impl OpenState<'_, '_> {
             watchers.files.note(tx.files.drain(..));
         }
         watchers.hashes.applied(kept, applied_hash(&tx.progress));
-        if mem::take(&mut tx.roster_changed) || before != (tx.progress.membership_log_id, tx.progress.cluster_version) {
+        if mem::take(&mut tx.roster_changed) || before != tx.progress.membership_log_id {
             watchers.reload_roster(connection, &tx.progress)?;
         }
         if mem::take(&mut tx.alarms_changed) {
@@ -410,7 +410,7 @@ impl Watchers {
     }
 
     fn reload_roster(&mut self, connection: &Connection, progress: &Progress) -> rusqlite::Result<()> {
-        self.roster = Roster::load(connection, &progress.membership, progress.cluster_version)?;
+        self.roster = Roster::load(connection, &progress.membership)?;
         if let Some(observer) = &self.observer {
             observer(&self.roster);
         }

@@ -223,8 +223,8 @@ impl Withheld {
 
     /// The value that an export has in place of the credential.
     ///
-    /// A key of its own would be clearer, but 0.1.0 rejects a file with an unknown key or version. It takes these
-    /// values for damaged hashes, so it names the account in its preview and gives it a reset link.
+    /// The export format documents these values. A reader that does not know them takes them for damaged hashes, with
+    /// which nobody can log in.
     fn placeholder(self) -> StoredCredential<&'static str> {
         StoredCredential::Argon2(match self {
             Withheld::Password => "$argon2id$withheld$second-factor",

@@ -23,7 +23,7 @@ pub struct MemberRecord {
     pub incarnation: Incarnation,
     /// Last entry that the member has acknowledged as durable.
     pub acked: Option<LogId>,
-    /// Highest cluster version that this incarnation supports.
+    /// Cluster version of this incarnation.
     pub cluster_version: u16,
 }
 

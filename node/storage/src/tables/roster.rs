@@ -23,15 +23,12 @@ pub struct Roster {
     pub members: BTreeSet<u64>,
     /// See [`chat_state::state::Rows::remaining_voters`].
     pub remaining_voters: Vec<Vec<u64>>,
-    /// SHA-256 of each recorded node public key, by node id. Empty in a cluster that has never reached the cluster
-    /// version that records keys.
+    /// SHA-256 of each recorded node public key, by node id.
     pub keys: BTreeMap<u64, [u8; 32]>,
     /// The active CA and its successor, in this order. Empty until the first CA rotation starts.
     pub known_cas: Vec<KnownCa>,
     /// Revision and value of each cluster record, by its id.
     pub cluster_records: BTreeMap<u8, (u64, Vec<u8>)>,
-    /// Highest cluster version of any applied entry. The cluster version never drops below it.
-    pub cluster_version: u16,
     /// The latest checkpoint of the cluster's time; `None` before the first.
     pub date: Option<VerifiedDate>,
     /// Number of backups that administrators have asked for. A node makes one when this number rises.
@@ -39,11 +36,7 @@ pub struct Roster {
 }
 
 impl Roster {
-    pub(crate) fn load(
-        connection: &Connection,
-        membership: &Membership,
-        cluster_version: u16,
-    ) -> rusqlite::Result<Roster> {
+    pub(crate) fn load(connection: &Connection, membership: &Membership) -> rusqlite::Result<Roster> {
         let removed = connection.find_all("SELECT node, name, by, time_ms FROM removed_nodes", [], |row| {
             let node = RemovedNode { name: row.get(1)?, by: row.get(2)?, time_ms: rows::u64_at(row, 3)? };
             Ok((rows::u64_at(row, 0)?, node))
@@ -57,7 +50,6 @@ impl Roster {
             keys: keys.into_iter().collect(),
             known_cas: known_cas(connection)?,
             cluster_records: cluster_records(connection)?,
-            cluster_version,
             date: verified_date(connection)?,
             backup_requests: connection.count("SELECT ifnull(max(count), 0) FROM backup_requests", [])?,
         })

@@ -113,7 +113,7 @@ impl JoinFlooder {
             .with_protocol_versions(&[&rustls::version::TLS13])?
             .with_root_certificates(roots)
             .with_no_client_auth();
-        tls.alpn_protocols = vec![b"samira-join/7".to_vec()];
+        tls.alpn_protocols = vec![harness::impostor::alpn_join()];
         Ok(Self { config: ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls)?)), name })
     }
 

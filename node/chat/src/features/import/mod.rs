@@ -300,7 +300,7 @@ impl Op for Import<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        // Release 0.1.0 cannot decode such an item, and refuses the whole op. All replicas must have the same outcome.
+        // Release 0.1.0 could not decode such an item, and refused the whole op. Its entries apply as they did.
         require(at.has_0_2_rules() || !self.items.iter().any(Item::needs_0_2), Refusal::Malformed)?;
 
         let stored = state.import(&self.digest)?;
@@ -348,7 +348,7 @@ impl Op for Import<'_> {
 
 impl Item<'_> {
     /// Whether release 0.1.0 cannot decode the item, so that it needs cluster version 2.
-    pub fn needs_0_2(&self) -> bool {
+    fn needs_0_2(&self) -> bool {
         let Item::Message { message, .. } = self else {
             return matches!(
                 self,

@@ -373,7 +373,6 @@ impl RaftNetworkV2<TypeConfig> for Link {
                 Ok(other) => {
                     let reason = unexpected(other);
                     tracing::warn!(peer = format_args!("{:016x}", self.peer.id()), %reason, "a snapshot was not taken");
-                    self.transfers.record_refusal(self.peer.id());
                     (reason, (2 * self.snapshot_backoff).min(SNAPSHOT_BACKOFF_MAX))
                 }
                 Err(error) => (error, SNAPSHOT_BACKOFF_MIN),

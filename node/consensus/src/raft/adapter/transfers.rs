@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use node_base::env::Clock;
 use node_storage::fault::FaultLatch;
-use tokio::sync::watch;
 use tokio::time::Instant;
 
 /// Longest time for which log compaction is deferred. The log still holds the text of deleted messages, which must be
@@ -22,8 +21,6 @@ pub(in crate::raft) struct Transfers {
     clock: Clock,
     fault_latch: FaultLatch,
     state: Mutex<State>,
-    /// The peer that has last refused a snapshot.
-    refusals: watch::Sender<Option<u64>>,
 }
 
 #[derive(Debug)]
@@ -66,7 +63,7 @@ impl State {
 
 impl Transfers {
     pub(in crate::raft) fn new(clock: Clock, fault_latch: FaultLatch) -> Self {
-        Transfers { clock, fault_latch, state: Mutex::new(State::new(clock.now())), refusals: watch::Sender::default() }
+        Transfers { clock, fault_latch, state: Mutex::new(State::new(clock.now())) }
     }
 
     /// Records that a snapshot is being sent to `peer`. The transfer ends when the returned guard is dropped.
@@ -74,15 +71,6 @@ impl Transfers {
         let began = self.clock.now();
         self.state().begin(peer, began);
         Transfer { all: self, peer, began }
-    }
-
-    pub(super) fn record_refusal(&self, peer: u64) {
-        self.refusals.send_replace(Some(peer));
-    }
-
-    /// Changes each time that a peer refuses a snapshot, and then holds its id.
-    pub(in crate::raft) fn refusals(&self) -> watch::Receiver<Option<u64>> {
-        self.refusals.subscribe()
     }
 
     pub(super) fn is_sending_to(&self, peer: u64) -> bool {

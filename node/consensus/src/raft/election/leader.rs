@@ -21,7 +21,6 @@ use node_base::env::Clock;
 use node_base::limits::{LEADER_SILENCE, ROUND_TRIP_MAX};
 use node_base::program::NODE;
 use node_base::trace_hooks::{self, EdgeCase};
-use node_base::tunables::cluster_version;
 use node_storage::fault::FaultLatch;
 use node_storage::raft_log::latency::FsyncLatency;
 use openraft::alias::WatchReceiverOf;
@@ -35,8 +34,10 @@ use wire::replication::rpc::{PeerReply, PeerRequest};
 use super::contact::{LeaderContact, LeaderStatus};
 use crate::quic::endpoint::Peers;
 use crate::quic::peer::Lane;
+use crate::quic::release::OtherRelease;
 use crate::raft::adapter::Raft;
 use crate::raft::adapter::types::{StoredMembership, TypeConfig};
+use crate::raft::monitor::releases::ReleaseSplit;
 use crate::raft::monitor::rollback_guard::RollbackGuard;
 
 /// View of the cluster from this node. Clones share it.
@@ -55,8 +56,6 @@ pub struct Leadership {
     rollback_guard: RollbackGuard,
     /// Number of [`Resignation`]s in effect.
     resignations: Arc<AtomicUsize>,
-    /// See [`Leadership::prefer_older_leader`].
-    prefers_older_leader: Arc<AtomicBool>,
     latency: FsyncLatency,
     /// Whether the leader withholds entries from this node; see [`crate::raft::monitor::disk_space`].
     paused: Arc<watch::Sender<bool>>,
@@ -105,7 +104,6 @@ impl Leadership {
             contact,
             rollback_guard,
             resignations: Arc::default(),
-            prefers_older_leader: Arc::default(),
             latency,
             paused: Arc::default(),
         };
@@ -155,11 +153,6 @@ impl Leadership {
         !abstains && self.rollback_guard.may_vote(self.voters(), end)
     }
 
-    /// The newest cluster version that every voter can apply.
-    pub fn cluster_version(&self) -> u16 {
-        self.rollback_guard.cluster_version(self.voters())
-    }
-
     /// All voters; during a change of the members those of both sets.
     pub(in crate::raft) fn voters(&self) -> Vec<u64> {
         self.metrics.borrow_watched().membership_config.membership().voter_ids().collect()
@@ -198,16 +191,6 @@ impl Leadership {
     pub(in crate::raft) fn resign(&self) -> Resignation<'_> {
         self.resignations.fetch_add(1, Relaxed);
         Resignation(&self.resignations)
-    }
-
-    /// Makes this node campaign later than the others, for as long as a voter runs an older release.
-    pub(in crate::raft) fn prefer_older_leader(&self) {
-        self.prefers_older_leader.store(true, Relaxed);
-    }
-
-    /// Whether this node should leave an election to the others; see [`Leadership::prefer_older_leader`].
-    pub(super) fn campaigns_late(&self) -> bool {
-        self.prefers_older_leader.load(Relaxed) && self.cluster_version() < cluster_version()
     }
 
     fn has_resigned(&self) -> bool {
@@ -385,6 +368,28 @@ impl Leadership {
         member == self.node || self.peers.find(member).is_some_and(|peer| peer.is_connected())
     }
 
+    /// The release of a member that answers, but has no link because it runs another release than this node.
+    pub fn other_release(&self, member: u64) -> Option<OtherRelease> {
+        self.peers.find(member)?.other_release()
+    }
+
+    /// How the members divide between releases. `None` unless one of them runs another release than this node.
+    pub fn release_split(&self) -> Option<ReleaseSplit> {
+        let voters = self.deciding();
+        let mut split = ReleaseSplit::new(voters.len(), voters.iter().filter(|&&voter| self.reaches(voter)).count());
+        for (member, _) in self.members() {
+            if let Some(release) = self.other_release(member.id) {
+                split.add(member.name, release, voters.contains(&member.id));
+            }
+        }
+        (!split.is_empty()).then_some(split)
+    }
+
+    /// Whether clients must use other servers, because the majority of the voters runs another release.
+    pub fn is_on_standby(&self) -> bool {
+        self.leader().is_none() && self.release_split().is_some_and(|split| split.others_have_majority())
+    }
+
     /// Whether this node has links to a majority of the voters.
     pub fn reaches_majority(&self) -> bool {
         let voters = self.deciding();
@@ -458,10 +463,18 @@ impl Leadership {
     fn quorum_of(&self, voters: impl Iterator<Item = Member>) -> Quorum {
         let (here, away): (Vec<_>, Vec<_>) = voters.partition(|member| self.reaches(member.id));
         let all = here.len() + away.len();
-        let faulty = away.iter().filter(|member| self.rollback_guard.fault(member.id).is_some());
-        let faulty = faulty.map(|member| member.name.clone()).collect();
+        let has_other_release = away.iter().any(|member| self.other_release(member.id).is_some());
+        let is_refused = |id| self.rollback_guard.fault(id).is_some() || self.other_release(id).is_some();
+        let faulty = away.iter().filter(|member| is_refused(member.id)).map(|member| member.name.clone()).collect();
         let away = away.into_iter().map(|member| format!("{} ({})", member.name, member.address)).collect();
-        Quorum { voters: all, needed: if all == 0 { 0 } else { all / 2 + 1 }, reached: here.len(), away, faulty }
+        Quorum {
+            voters: all,
+            needed: if all == 0 { 0 } else { all / 2 + 1 },
+            reached: here.len(),
+            away,
+            faulty,
+            has_other_release,
+        }
     }
 
     /// Time since the last link to a member ended; `None` while one is open.
@@ -484,7 +497,8 @@ impl Leadership {
             false => format!(", except {faulty} (see its warning)"),
         };
         let slow_disks = self.slow_disks().join("; ");
-        if members.is_empty() || self.is_paused() {
+        // The advice to recover would split a cluster whose other servers are working.
+        if members.is_empty() || self.is_paused() || self.awaits_upgrade() {
             missing
         } else if self.reaches_majority() && !slow_disks.is_empty() {
             // A link is accepted only after an fsync, so missing ones say nothing about the network here.
@@ -510,6 +524,11 @@ impl Leadership {
         }
     }
 
+    /// Whether this node lacks a majority only because other voters run another release.
+    pub fn awaits_upgrade(&self) -> bool {
+        self.release_split().is_some_and(|split| split.costs_majority())
+    }
+
     /// Explains to a person why this cluster cannot decide anything.
     pub fn missing(&self) -> String {
         if let Some(confirmation) = self.rollback_guard.waits_for() {
@@ -524,6 +543,10 @@ impl Leadership {
             "this server's disk is nearly full, so it takes no new entries; the other servers are up to date".to_owned()
         } else if all == 0 {
             "this server has not heard from its cluster yet".to_owned()
+        } else if self.awaits_upgrade() {
+            format!(
+                "the cluster is being upgraded: {here} of {all} servers run the release of this one, {needed} are needed"
+            )
         } else if here < needed {
             format!("{here} of {all} servers can be reached, {needed} are needed{not_reached}")
         } else if !self.reached_by_majority() && self.slow_disks().is_empty() {
@@ -560,13 +583,15 @@ pub struct Quorum {
     pub away: Vec<String>,
     /// Names of those in `away` that would be refused if they connected.
     pub faulty: Vec<String>,
+    /// Whether one of those runs another release.
+    pub has_other_release: bool,
 }
 
 impl Quorum {
     /// Warns an operator that nothing can be written, or that one more failure would have that effect. Clusters with a
     /// single voter get no warning.
     pub fn warning(&self) -> Option<String> {
-        let Quorum { voters, needed, reached, away, faulty } = self;
+        let Quorum { voters, needed, reached, away, faulty, has_other_release } = self;
         let all_faulty = away.len() == faulty.len();
         let is_one_away = away.len() == 1;
         let away = away.join(", ");
@@ -584,6 +609,11 @@ impl Quorum {
         };
         if *voters < 2 || reached > needed {
             None
+        } else if reached < needed && *has_other_release {
+            Some(format!(
+                "writes fail on this server: {reached} of {voters} servers are reachable and run its release, and \
+                 {needed} are needed"
+            ))
         } else if reached < needed {
             Some(format!(
                 "writes fail: {reached} of {voters} servers are reachable, and {needed} are needed; unreachable: \
@@ -632,6 +662,7 @@ mod tests {
                 reached: voters - away.len(),
                 away: own(away),
                 faulty: own(faulty),
+                has_other_release: false,
             };
             quorum.warning().unwrap()
         };

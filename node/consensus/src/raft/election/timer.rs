@@ -111,8 +111,7 @@ impl Candidate {
         // A node with a fast disk is the better leader.
         let slow_disk = self.leadership.fsync_latency().slow().unwrap_or_default().min(ELECTION_TIMEOUT);
         let stagger: Duration = voters.iter().filter(|&&voter| voter > me).map(|_| STAGGER).sum();
-        let deference = if self.leadership.campaigns_late() { ELECTION_TIMEOUT } else { Duration::ZERO };
-        after_silence.max(after_vote) + slow_disk + deference + stagger
+        after_silence.max(after_vote) + slow_disk + stagger
     }
 
     async fn pre_vote(&self) -> Result<(), Fatal<TypeConfig>> {

@@ -34,7 +34,6 @@ use wire::replication::{decode, encode};
 use super::sequencer::{OwnedRun, Sequencer, SequencerError};
 use crate::quic::peer::{CallError, Lane};
 use crate::raft::election::leader::Leadership;
-use crate::raft::monitor::rollback_guard::RollbackGuard;
 
 /// Maximum queued writes from this node's clients. Further ones are refused as busy.
 const PROPOSALS_MAX: usize = 16 << 10;
@@ -125,7 +124,6 @@ pub struct Proposer {
     clock: Clock,
     queue: Arc<Mutex<Queue>>,
     filled: Arc<Notify>,
-    rollback_guard: RollbackGuard,
     /// This node as a writer, with the epoch in which this process began.
     began: Writer,
     times: Histogram,
@@ -151,11 +149,6 @@ impl Proposer {
     /// [`ProposeError::Overloaded`] if the queue is full, [`ProposeError::Stopping`] at the end,
     /// [`ProposeError::NotStored`] if a voter may not know the command.
     pub fn submit(&self, command: &Command<'_>, ticket: Ticket, linger: Duration) -> Result<(), ProposeError> {
-        let since = command.since();
-        if since > self.rollback_guard.active_cluster_version() {
-            let missing = "the versions of the other servers are not known yet".to_owned();
-            return Err(ProposeError::NotStored { missing });
-        }
         // Nodes whose clocks agree propose at the same moment, so their entries share an fsync and a transaction. A wrong
         // clock loses only that saving.
         let due = self.clock.now() + self.clock.until_multiple_of(linger);
@@ -290,7 +283,6 @@ impl ProposerTask {
         completions: mpsc::Sender<Vec<Completion>>,
         fault_latch: &FaultLatch,
     ) -> std::io::Result<Proposer> {
-        let rollback_guard = leadership.rollback_guard().clone();
         let epoch = match store.get(Value::Epoch)? {
             Some(bytes) => decode::<u64>(&bytes).map_err(std::io::Error::other)?,
             None => 0,
@@ -299,7 +291,7 @@ impl ProposerTask {
         let clock = leadership.clock();
         let queue = Arc::default();
         let filled = Arc::default();
-        let proposer = Proposer { clock, queue, filled, rollback_guard, began: writer, times: times() };
+        let proposer = Proposer { clock, queue, filled, began: writer, times: times() };
         let mut task = ProposerTask {
             entropy,
             proposer: proposer.clone(),
@@ -451,16 +443,6 @@ impl ProposerTask {
                         });
                     }
                     return Ok(outcomes);
-                }
-                // A node that was joining may have learned only now that a voter runs an older release. The leader then
-                // refuses the run for good, and all later writes would wait behind it.
-                Ok(None)
-                    if !handed_over
-                        && run.cluster_version() > self.proposer.rollback_guard.active_cluster_version() =>
-                {
-                    trace_hooks::reached(EdgeCase::WriteTooNewForVoter);
-                    let missing = "a server does not support this feature yet".to_owned();
-                    return Err(Unsettled::Failed(ProposeError::NotStored { missing }));
                 }
                 // There is no leader, or it is not ready yet.
                 Ok(None) => leadership.changed_within(LEADER_RETRY_INTERVAL).await,

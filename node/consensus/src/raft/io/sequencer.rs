@@ -7,9 +7,10 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use node_base::env::Entropy;
 use node_base::limits::CALL_TIMEOUT;
 use node_base::task;
+use node_base::tunables::cluster_version;
 use openraft::errors::{ClientWriteError, RaftError};
 use tokio::sync::Semaphore;
-use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Run, Writer};
+use wire::replication::command::{Batch, Outcome, Run, Writer};
 use wire::replication::encode;
 
 use super::gaps::Gaps;
@@ -36,17 +37,6 @@ pub(in crate::raft) struct OwnedRun {
 impl OwnedRun {
     pub(in crate::raft) fn as_wire(&self) -> Run<'_> {
         Run { writer: self.writer, first_seq: self.first_seq, count: self.count, commands: &self.commands }
-    }
-
-    /// Lowest cluster version at which an entry can hold all commands of this run.
-    pub(super) fn cluster_version(&self) -> u16 {
-        let mut rest = &self.commands[..];
-        let mut version = 0;
-        while let Ok((command, behind)) = postcard::take_from_bytes::<Command<'_>>(rest) {
-            version = version.max(command.since());
-            rest = behind;
-        }
-        version
     }
 }
 
@@ -98,13 +88,6 @@ impl Sequencer {
 
     async fn propose(&self, run: &OwnedRun) -> Result<Vec<Outcome>, SequencerError> {
         let time_ms = self.clocks.now().await.ok_or(SequencerError::Refused)?.latest_ms;
-        // Use the newest cluster version that all voters support: a voter stops at an entry with an unknown version.
-        let cluster_version = self.leadership.cluster_version();
-        if cluster_version < CLUSTER_VERSION && run.cluster_version() > cluster_version {
-            // During an upgrade a follower may learn before the leader that every voter has the new release. Apply
-            // would refuse its new commands permanently, so it has to send them again.
-            return Err(SequencerError::Refused);
-        }
         let term = self.leadership.term();
         let Ok(gap) = self.gaps().due(term) else {
             tracing::error!("writes were not proposed, because the system's random source failed");
@@ -112,7 +95,7 @@ impl Sequencer {
         };
         let gap = gap.map(|(writer, commands)| OwnedRun { writer, first_seq: 1, count: 1, commands });
         let runs = gap.iter().chain([run]).map(OwnedRun::as_wire).collect();
-        let entry = Proposal(encode(&Batch { cluster_version, time_ms, runs }).into());
+        let entry = Proposal(encode(&Batch { cluster_version: cluster_version(), time_ms, runs }).into());
         match self.raft.client_write(entry).await {
             Ok(mut response) => {
                 if gap.is_some() {

@@ -12,7 +12,6 @@ use node_base::task;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use wire::limits::{PEER_FRAME_BYTES_MAX, SIGNAL_DATA_BYTES_MAX, SIGNAL_REPEAT_MS};
-use wire::replication::op::VERSION_0_2;
 use wire::replication::rpc::PeerRequest;
 use wire::v2::call::OwnedSignal;
 
@@ -57,11 +56,10 @@ impl SignalForwarder {
         }
     }
 
-    /// Ids of the other members that can decode signals. A learner may run release 0.1.0 although no voter does.
+    /// Ids of the other members.
     fn receivers(&self) -> Vec<u64> {
         let members = self.leadership.members().into_iter().map(|(member, _)| member.id);
-        let others = members.filter(|&node| node != self.leadership.node());
-        others.filter(|&node| self.leadership.rollback_guard().cluster_version([node]) >= VERSION_0_2).collect()
+        members.filter(|&node| node != self.leadership.node()).collect()
     }
 
     fn start_queue(&self, node: u64) -> mpsc::Sender<Queued> {

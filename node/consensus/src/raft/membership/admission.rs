@@ -13,7 +13,6 @@ use wire::replication::command::Command;
 use wire::replication::decode;
 use wire::replication::entry::Member;
 use wire::replication::join::{CrossSignature, JoinRefusal, JoinRequest};
-use wire::replication::op::VERSION_0_2;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use super::changes::{MemberAdmission, answers};
@@ -121,9 +120,7 @@ impl MemberAdmission {
         let cross_signature = decode::<CrossSignature>(&request.secret).ok()?;
         let cluster_id = &self.identity.cluster_id;
         let (node, by) = cross_signer(&cross_signature, (request.member.id, key), cluster_id)?;
-        // Release 0.1.0 does not mark a successor, and its servers must be able to rejoin during an upgrade.
-        let needs_mark = self.leadership.cluster_version() >= VERSION_0_2;
-        if needs_mark && Purpose::of(&cross_signature, cluster_id) != Purpose::Successor {
+        if Purpose::of(&cross_signature, cluster_id) != Purpose::Successor {
             return None;
         }
         // A removed node can neither vouch for a successor nor be one. Its disk still holds its key, and the members'
@@ -221,6 +218,9 @@ async fn check_liveness(leadership: &Leadership, member: &Member, says_so: bool)
         return Liveness::Runs;
     }
     let called = format!("a server called {} at {}", member.name, member.address);
+    if leadership.other_release(member.id).is_some() {
+        return Liveness::Unsure(format!("{called} is running another release; upgrade it, or stop it first"));
+    }
     let gone_after = Time(GONE_AFTER);
     let away = leadership.peers().find(member.id).and_then(|peer| peer.unreached_for());
     if !says_so && away.is_none_or(|away| away < GONE_AFTER) {

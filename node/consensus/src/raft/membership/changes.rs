@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use wire::replication::command::{CaStage, Command, Outcome, Refusal};
 use wire::replication::entry::Member;
 use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest};
-use wire::replication::op::{Auth, VERSION_0_2};
+use wire::replication::op::Auth;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use super::ca_rotation::local_ca;
@@ -148,13 +148,9 @@ impl MemberAdmission {
         }
         tracing::info!(node = format_args!("{:016x}", member.id), member.name, member.address, "a node joins");
         for old in &replaced {
-            // Release 0.1.0 has no such row in its audit log. Waiting for a newer cluster version could take forever,
-            // because the lost member is a voter that will never tell its version.
-            if self.leadership.cluster_version() >= VERSION_0_2 {
-                let record = EncodedOp::new(&RecordReplacement { node: old.id, name: &old.name });
-                let recorded = self.proposer.propose(&record.command(Auth::Operator)).await;
-                recorded.map_err(|error| busy(error.to_string()))?;
-            }
+            let record = EncodedOp::new(&RecordReplacement { node: old.id, name: &old.name });
+            let recorded = self.proposer.propose(&record.command(Auth::Operator)).await;
+            recorded.map_err(|error| busy(error.to_string()))?;
             // A removal is written to the log before it is carried out, so that any leader can complete it. It is
             // written after the joining node is listed. So the same change can take the old node's vote and give the
             // joining node one.

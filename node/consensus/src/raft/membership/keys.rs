@@ -69,11 +69,6 @@ impl Keys {
         self.roster.borrow().completed_removal(node).is_some()
     }
 
-    /// Newest cluster version of any entry that is applied here.
-    pub fn applied_cluster_version(&self) -> u16 {
-        self.roster.borrow().cluster_version
-    }
-
     /// Adds the time at which this node was restored from a backup, if it was.
     pub fn restored(self, restored_ms: Option<u64>) -> Self {
         Keys { restored_ms, ..self }

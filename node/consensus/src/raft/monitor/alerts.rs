@@ -81,7 +81,7 @@ impl Alerts {
 }
 
 /// Asks all connected members for their [`Alerts::own_report`], and returns the answers by node id. A member that does not
-/// answer in time is left out, and so is one of release 0.1.0.
+/// answer in time is left out.
 pub async fn reports_of_others(leadership: &Leadership, examine: bool) -> BTreeMap<u64, NodeReport> {
     let mut reports = BTreeMap::new();
     for (member, reply) in ask_others(leadership, &PeerRequest::Report { examine }).await {

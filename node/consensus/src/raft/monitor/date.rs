@@ -16,7 +16,7 @@ use node_base::program::NODE;
 use node_base::tunables::tunables;
 use tokio::sync::Mutex;
 use wire::replication::command::Outcome;
-use wire::replication::op::{Auth, VERSION_0_2};
+use wire::replication::op::Auth;
 use wire::v2::admin::DATE_JUMP_TITLE;
 
 use super::clocks::{Bounds, Clocks};
@@ -158,7 +158,7 @@ impl DateGuard {
         let bounds = self.current_bounds().await?;
         let is_trusted =
             |evidence: Evidence| !evidence.expected.date.has_jumped && evidence.status() == DateStatus::Plausible;
-        // There is no checkpoint while a voter runs release 0.1.0, which would delete by the clocks in any case.
+        // Before the first checkpoint there is nothing to compare the clocks with.
         self.evidence(bounds).is_none_or(is_trusted).then_some(bounds.earliest_ms)
     }
 
@@ -224,8 +224,7 @@ impl DateGuard {
         }
         let first = VerifiedDate { time_ms: bounds.earliest_ms, has_jumped: false };
         let is_clock_set = first.time_ms >= WRITTEN_MS;
-        let is_possible = is_leader && is_clock_set && self.leadership.cluster_version() >= VERSION_0_2;
-        is_possible.then_some(CheckpointDate { replaces: None, date: first })
+        (is_leader && is_clock_set).then_some(CheckpointDate { replaces: None, date: first })
     }
 
     fn evidence(&self, bounds: Bounds) -> Option<Evidence> {

@@ -1,5 +1,5 @@
 //! Checks on the running cluster: rollbacks, divergence, forks, clock skew and jumps, distant members,
-//! settings, disk space, the age of the log, and members of an older release.
+//! settings, disk space, the age of the log, and members of another release.
 
 pub mod alerts;
 pub mod clocks;
@@ -10,7 +10,7 @@ pub(super) mod divergence;
 pub(super) mod expected_time;
 pub mod forks;
 pub(super) mod log_age;
-pub(super) mod older_release;
+pub mod releases;
 pub mod rollback_guard;
 pub(super) mod self_fence;
 pub mod settings;

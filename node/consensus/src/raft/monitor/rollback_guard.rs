@@ -22,7 +22,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug};
 use std::net::SocketAddr;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -71,9 +70,6 @@ struct Inner {
     /// Whether `log.db` is a copy ([`LogStore::is_copy`]), and the operator has not given `--trust-data`.
     is_copy: bool,
     state: Mutex<GuardState>,
-    active_cluster_version: AtomicU16,
-    /// Whether there is a voter whose release this node does not know.
-    has_unmet_voter: AtomicBool,
     keys: Keys,
 }
 
@@ -147,8 +143,6 @@ impl RollbackGuard {
             started: clock.now(),
             is_copy,
             state: Mutex::new(state),
-            active_cluster_version: AtomicU16::new(cluster_version()),
-            has_unmet_voter: AtomicBool::new(false),
         }))
     }
 
@@ -194,31 +188,6 @@ impl RollbackGuard {
     /// Replaces the members, each with whether it votes.
     pub fn set_members(&self, members: &[(Member, bool)]) {
         self.lock().members = members.to_vec();
-        self.update_cluster_version();
-    }
-
-    /// The cluster version that every voter supports, as of the last membership change or hello. It is never below the
-    /// applied version.
-    pub fn active_cluster_version(&self) -> u16 {
-        let applied = self.0.keys.applied_cluster_version();
-        let supported = self.0.active_cluster_version.load(Ordering::Relaxed);
-        // The leader may know that the unmet voter runs an older release, and then accepts nothing newer.
-        if supported > applied && self.0.has_unmet_voter.load(Ordering::Relaxed) {
-            trace_hooks::reached(EdgeCase::UnknownVoterHoldsVersionBack);
-            return applied;
-        }
-        supported.max(applied)
-    }
-
-    fn update_cluster_version(&self) {
-        let voters: Vec<u64> =
-            self.lock().members.iter().filter(|(_, voter)| *voter).map(|(member, _)| member.id).collect();
-        let is_unmet = |&voter: &u64| voter != self.0.node && self.0.peer_acks.known(voter).is_none();
-        self.0.has_unmet_voter.store(voters.iter().any(is_unmet), Ordering::Relaxed);
-        let version = self.cluster_version(voters);
-        if self.0.active_cluster_version.swap(version, Ordering::Relaxed) != version {
-            tracing::info!(version, newest = cluster_version(), "cluster version changed");
-        }
     }
 
     /// Reason why a member cannot be relied on.
@@ -388,47 +357,6 @@ impl RollbackGuard {
         member.map_or_else(|| format!("{node:016x}"), |(member, _)| member.name.clone())
     }
 
-    /// The newest cluster version that all of these voters support, among those that this node has seen. It never falls
-    /// below that of an applied entry: a voter with an older release must then exit rather than hold the others back.
-    ///
-    /// A voter that has been down since this node joined does not lower the version. Otherwise this node, once elected,
-    /// would refuse what the others write. If that voter does run an old release, it exits with a clear error.
-    pub fn cluster_version(&self, voters: impl IntoIterator<Item = u64>) -> u16 {
-        let others = voters.into_iter().filter(|&voter| voter != self.0.node);
-        let versions = others.filter_map(|voter| self.0.peer_acks.known(voter)).map(|known| known.cluster_version);
-        let known = versions.chain([cluster_version()]).min().expect("this node has a version");
-        known.max(self.0.keys.applied_cluster_version())
-    }
-
-    /// Names the voters that run an older release than this node, with the consequence. `None` if there are none.
-    pub fn older_releases(&self) -> Option<String> {
-        let state = self.lock();
-        let voters = state.members.iter().filter(|(member, voter)| *voter && member.id != self.0.node);
-        let older = voters.filter(|(member, _)| {
-            self.0.peer_acks.known(member.id).is_some_and(|known| known.cluster_version < cluster_version())
-        });
-        let names: Vec<&str> = older.map(|(member, _)| member.name.as_str()).collect();
-        let verb = if names.len() == 1 { "runs" } else { "run" };
-        (!names.is_empty()).then(|| {
-            format!(
-                "{} {verb} an older release than {}: new features are enabled once all servers are upgraded",
-                names.join(" and "),
-                self.0.name
-            )
-        })
-    }
-
-    /// Whether this node, or a voter that has sent its hello to this process, supports only cluster versions below
-    /// `version`. A record from before this process started proves nothing, because that voter may have been upgraded
-    /// since.
-    pub fn has_voter_below(&self, version: u16) -> bool {
-        let state = self.lock();
-        let heard = state.members.iter().filter(|(member, voter)| *voter && state.heard_from.contains(&member.id));
-        let versions =
-            heard.filter_map(|(member, _)| self.0.peer_acks.known(member.id)).map(|known| known.cluster_version);
-        versions.chain([cluster_version()]).any(|supported| supported < version)
-    }
-
     /// Checks this node's log against the acknowledged index that the peer has recorded for it. Returns false if this
     /// node has fenced itself.
     fn check_own_log(&self, hello: &Hello) -> bool {
@@ -561,12 +489,9 @@ impl PeerRegistry for RollbackGuard {
                     return false;
                 }
             }
-            {
-                let mut state = self.lock();
-                state.record_hello(hello);
-                state.faults.remove(&hello.node);
-            }
-            self.update_cluster_version();
+            let mut state = self.lock();
+            state.record_hello(hello);
+            state.faults.remove(&hello.node);
             true
         })
     }
@@ -683,29 +608,6 @@ mod tests {
         assert_eq!(missing, Vote { committed: false, ..leader(3) });
         node.0.log.clone().save_vote(&vote_in(missing)).await.unwrap();
         assert!(node.may_vote(VOTERS, None) && !node.is_recovering());
-    }
-
-    #[tokio::test]
-    async fn unseen_voter_does_not_lower_the_cluster_version() {
-        let (_directory, node) = copied(Clock::system()).await;
-        assert!(node.note(&hello(2, at(9))).await);
-        assert_eq!(node.cluster_version(VOTERS), cluster_version());
-        let older = cluster_version() - 1;
-        assert!(node.note(&Hello { cluster_version: older, ..hello(3, at(9)) }).await);
-        assert_eq!(node.cluster_version(VOTERS), older);
-    }
-
-    #[tokio::test]
-    async fn voter_counts_as_outdated_only_after_a_handshake_since_startup() {
-        let (_directory, node) = copied(Clock::system()).await;
-        node.set_members(&VOTERS.map(|id| (Member { id, address: String::new(), name: String::new() }, true)));
-        let (newest, older) = (cluster_version(), Hello { cluster_version: cluster_version() - 1, ..hello(3, at(9)) });
-        let record =
-            MemberRecord { incarnation: older.incarnation, acked: None, cluster_version: older.cluster_version };
-        node.peer_acks().insert(3, record);
-        assert!(!node.has_voter_below(newest), "the record may predate an upgrade");
-        assert!(node.note(&older).await);
-        assert!(node.has_voter_below(newest) && !node.has_voter_below(newest - 1));
     }
 
     #[tokio::test]

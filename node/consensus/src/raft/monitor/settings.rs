@@ -34,8 +34,11 @@ impl Settings {
         self.lock()[&self.leadership.node()].clone()
     }
 
-    /// The release that a member has last reported.
+    /// The release that a member has last reported, unless it is known to run another one now.
     pub fn release_of(&self, member: u64) -> Option<String> {
+        if self.leadership.other_release(member).is_some() {
+            return None;
+        }
         Some(self.lock().get(&member)?.release.chars().take(VALUE_CHARS_MAX).collect())
     }
 

@@ -1,6 +1,5 @@
 //! Tests of devices: idempotent writes, token rotation and logout.
 
-use chat_state::features::SetPinned;
 use chat_state::features::devices::{PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
@@ -10,9 +9,7 @@ use wire::replication::command::{Command, Outcome, Refusal, Writer};
 use wire::replication::entry::Payload;
 use wire::replication::op::{Auth, RawOp};
 
-use super::{
-    ALICE, BOB, Machine, anonymous, command, encode_batch, encode_run, ops, refused, two_accounts, with_password,
-};
+use super::{ALICE, BOB, Machine, anonymous, command, encode_batch, ops, refused, two_accounts, with_password};
 use crate::machine::state::StateDb;
 use crate::query::StateReader;
 
@@ -141,22 +138,6 @@ fn forbidden_write_consumes_its_sequence_number() {
         next += 1;
         assert_eq!(by(&mut m, PHONE, next, &op), expected);
     }
-}
-
-/// Builds of the entry's version do not know the tag, and every build must reach the same state.
-#[test]
-fn op_above_the_cluster_version_of_its_entry_is_treated_as_unknown() {
-    let op = EncodedOp::new(&SetPinned { conversation: 1, pinned: true });
-    let hashes = [op.raw(), RawOp { tag: u16::MAX, ..op.raw() }].map(|raw| {
-        let (_directory, mut m, _reader) = with_phone();
-        let writes = [1, 2].map(|seq| Command::Write { auth: Auth::Sequenced { device: PHONE, seq }, op: raw });
-        let batch = encode_run(op.raw().since() - 1, m.time_ms(), Writer { device: 77, epoch: 1 }, &writes);
-        let outcomes = m.payload(Payload::Batch(&batch)).unwrap().outcomes.remove(0);
-        assert_eq!(outcomes, [refused(Refusal::Malformed), refused(Refusal::Malformed)]);
-        assert_eq!(by(&mut m, PHONE, 3, &to_bob("a")), sent(1), "both numbers are consumed");
-        m.db.state_hash()
-    });
-    assert_eq!(hashes[0], hashes[1]);
 }
 
 #[test]

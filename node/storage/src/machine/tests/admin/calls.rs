@@ -4,8 +4,7 @@ use chat_state::features::import::Item;
 use chat_state::features::{Import, SetMeetingUrl};
 use chat_state::op::Prepare as _;
 use chat_state::state::Lookup as _;
-use wire::replication::command::Command;
-use wire::replication::op::{Auth, RawOp, VERSION_0_2};
+use wire::replication::op::{Auth, VERSION_0_2};
 use wire::v2::request;
 
 use super::reach::VERSION_0_1;
@@ -84,43 +83,10 @@ fn import_sets_the_meeting_url_only_in_a_cluster_without_accounts() {
     }
 }
 
-/// A node answers "not yet" by this version, instead of proposing what an older one cannot decode.
 #[test]
-fn settings_for_calls_need_the_cluster_version_of_release_0_2_0() {
-    assert_eq!(set_calls(0).command(Auth::Operator).since(), VERSION_0_2);
-    assert_eq!(set_meeting_url(URL).command(Auth::Operator).since(), VERSION_0_2);
-    assert_eq!(Command::SeedPolicy(vec![(Setting::Signup, 1), (Setting::Calls, 0)]).since(), VERSION_0_2);
-}
-
-/// Release 0.1.0 cannot decode any of these ops, and every build must reach the same state.
-#[test]
-fn entry_of_release_0_1_0_treats_settings_for_calls_as_unknown() {
-    let apply = |raw: RawOp<'_>| {
-        let (mut machine, [ann]) = Machine::with_users(["ann"]);
-        machine.apply(as_operator(op(Administer::SetAdmin { user: ann, admin: true })));
-        machine.cluster_version = VERSION_0_1;
-        machine.write(ann, ops::view_limit(9));
-        machine.write(ann, ops::send_to("ann", "note"));
-
-        // The first two sequence numbers are repetitions, and the third is new.
-        let sequenced = [1, 2, 3].map(|seq| Auth::Sequenced { device: device_of(ann), seq });
-        let auths = sequenced.into_iter().chain([Auth::Operator]);
-        let outcomes = Vec::from_iter(auths.map(|auth| machine.apply(Command::Write { auth, op: raw })));
-        (outcomes, machine.db.state_hash())
-    };
-    let unknown = apply(RawOp { tag: u16::MAX, bytes: &[] });
-    assert_eq!(unknown.0[2..], [refused(Refusal::Malformed), refused(Refusal::Malformed)]);
-
-    for write in [set_calls(0), set_meeting_url(URL), policy(Setting::Calls, 0)] {
-        assert_eq!(apply(write.raw()), unknown, "{write:?}");
-    }
-}
-
-#[test]
-fn entry_of_release_0_1_0_neither_imports_nor_seeds_settings_for_calls() {
+fn entry_of_release_0_1_0_imports_no_settings_for_calls() {
     let imports = [import(Item::Policy { setting: Setting::Calls, value: 0 }), import(Item::MeetingUrl(URL))];
-    let seed = Command::SeedPolicy(vec![(Setting::Calls, 0)]);
-    for command in imports.iter().map(|import| import.command(Auth::Operator)).chain([seed]) {
+    for command in imports.iter().map(|import| import.command(Auth::Operator)) {
         let mut machine = Machine::new();
         machine.cluster_version = VERSION_0_1;
         assert_eq!(machine.apply(command.clone()), refused(Refusal::Malformed));
