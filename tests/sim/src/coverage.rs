@@ -57,8 +57,6 @@ pub(crate) enum Observed {
     JumpPausesExpiry,
     /// Messages and devices expire after an operator has confirmed such a jump.
     ConfirmationResumesExpiry,
-    /// A new node starts when all other servers have been upgraded, but the cluster still has its old version.
-    JoinBeforeVersionRises,
     /// A device queues a rate-limited write again, because the write of an alarm has overtaken it.
     UrgentWriteOvertakes,
 }

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use sim_os::{DiskHealth, Link, Machine, Process, WallClock};
-use wire::replication::command::CLUSTER_VERSION;
 
 use crate::coverage::Observed;
 use crate::plan::{Cluster, Fault, Kind, Moment, Victim, pick};
@@ -15,7 +14,7 @@ use crate::run_outcome::{count, lock, reach};
 use crate::servers::{self, Server};
 use crate::time::{POLL_INTERVAL, ms};
 use crate::users::device::Device;
-use crate::{clock_jumps, disks, watch};
+use crate::{clock_jumps, disks, upgrade, watch};
 
 /// How long a fault waits for its trigger before it is skipped.
 const TRIGGER_TIMEOUT: Duration = ms(2000);
@@ -71,10 +70,10 @@ pub(crate) fn cause(fault: Fault, cluster: Cluster, devices: &[Arc<Device>], rng
             sleep(time);
         }
         Kind::Stop => down(&|| server.stop()),
-        Kind::Upgrade => {
-            server.upgrade();
-            down(&|| server.stop());
-        }
+        Kind::Upgrade => upgrade::roll_out(time, || {
+            let mut candidates = [server.clone()].into_iter().chain(servers::all());
+            candidates.find(|server| server.is_outdated()).inspect(|server| server.upgrade()).is_some()
+        }),
         Kind::Freeze => {
             let Some(process) = server.process() else { return };
             process.freeze();
@@ -114,7 +113,7 @@ pub(crate) fn cause(fault: Fault, cluster: Cluster, devices: &[Arc<Device>], rng
         Kind::DeviceMoves => device.machine.sever_connections(),
         Kind::DeviceVanishes => device.power_cycle(rng.u32(1..SLICES_MAX), time),
         Kind::OldProfile => device.roll_back_profile(time),
-        Kind::Join => Server::add("new-node", CLUSTER_VERSION).mark_late_join(),
+        Kind::Join => _ = Server::add("new-node"),
         Kind::Removal => drop(thread::spawn(move || server.remove())),
         Kind::WipedDisk => down(&|| server.wipe()),
         Kind::LostDatabases => down(&|| server.lose_databases()),

@@ -29,6 +29,7 @@ mod runs;
 mod scenario;
 mod servers;
 mod time;
+mod upgrade;
 mod users;
 mod watch;
 

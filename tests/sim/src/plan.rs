@@ -8,7 +8,6 @@ use std::fmt;
 use fastrand::Rng;
 use node_base::tunables::{INSECURE_COST, Tunables};
 use serde::{Deserialize, Serialize};
-use wire::replication::command::CLUSTER_VERSION;
 
 use crate::coverage::State;
 
@@ -68,8 +67,9 @@ pub(crate) struct Cluster {
     /// Seed for everything until the cluster has formed and the users have signed up.
     pub(crate) seed: u64,
     pub(crate) nodes: usize,
-    /// Highest cluster version that the initial servers support.
-    pub(crate) cluster_version: u16,
+    /// Whether the servers run the previous release until a [`Kind::Upgrade`].
+    #[serde(default)]
+    pub(crate) is_old: bool,
     pub(crate) scale: Tunables,
     /// Whether the workload includes rooms ([`crate::users::rooms`]).
     #[serde(default)]
@@ -106,6 +106,7 @@ pub(crate) enum Kind {
     PowerCut,
     Blackout,
     Stop,
+    /// All servers are upgraded in turn, beginning with the victim. The fault's duration passes after each.
     Upgrade,
     Freeze,
     SlowDisk,
@@ -235,10 +236,10 @@ impl Plan {
         kinds.extend((rng.u8(..10) == 0).then_some(Kind::OldProfile));
         kinds.extend((cluster.nodes >= 3 && rng.u8(..3) == 0).then(|| pick(rng, PERMANENT)));
         kinds.extend((cluster.nodes == 2 && rng.u8(..6) == 0).then_some(Kind::Removal));
-        if cluster.cluster_version < CLUSTER_VERSION {
-            kinds.extend(vec![Kind::Upgrade; rng.usize(1..=cluster.nodes + 1)]);
-        }
         let mut faults: Vec<Fault> = kinds.into_iter().map(|kind| Fault::draw(rng, kind)).collect();
+        if cluster.is_old {
+            faults.push(Fault::upgrade(rng));
+        }
         match rng.u8(..8) {
             0 | 1 => faults.extend(Fault::during_a_snapshot(rng)),
             2 => faults.extend(Fault::returning_leader(rng)),
@@ -301,19 +302,15 @@ impl Cluster {
         let rng = &mut Rng::with_seed(!seed).fork();
         let nodes = nodes.unwrap_or(pick(rng, &[1, 2, 3, 3, 3, 3, 3, 3, 4, 5]));
         // Any 100 seeds must include every write, so every fourth cluster has administration from its start.
-        let has_everything = seed.is_multiple_of(4);
-        let is_old = rng.u8(..8) == 0 && !has_everything;
+        let admin = seed.is_multiple_of(4);
+        // Any 100 seeds include an upgrade, and any 400 include it with every kind of workload.
+        let is_old = seed % 5 == 2;
         // Races need a dense workload, so half of the clusters have all of it. Alternating puts some into any 100 seeds.
         let rooms = seed.is_multiple_of(2);
-        // An old cluster runs the previous release, or else version 0, which also lacks some writes of ordinary users.
-        let old_version = if seed % 16 < 8 { 0 } else { CLUSTER_VERSION - 1 };
-        let cluster_version = if is_old { old_version } else { CLUSTER_VERSION };
-        let admin = has_everything || (rooms && is_old);
         // In the other half, a run has time for files. The scrub then reads all of them every second or two.
         let (files, scale) = (!rooms, small_tunables(rng, admin));
         let scale = if files { Tunables { scrub_interval_ms: 1500, scrub_slices: 1, ..scale } } else { scale };
-        // An old cluster has no verified date, so wrong clocks would log its devices out.
-        let scale = if has_everything { Tunables { device_scan_interval_ms: 1000, ..scale } } else { scale };
+        let scale = if admin { Tunables { device_scan_interval_ms: 1000, ..scale } } else { scale };
         let limits_writes = rooms && !admin;
         // A client that overtakes its writes must learn the outcome of each, as it does from a real node.
         let scale =
@@ -321,7 +318,7 @@ impl Cluster {
         Cluster {
             seed,
             nodes,
-            cluster_version,
+            is_old,
             scale,
             rooms,
             admin,
@@ -356,6 +353,17 @@ impl Fault {
         let kill =
             |after_ms| Fault { at_ms: cut.at_ms + cut.lasts_ms + after_ms, lasts_ms: 100, kind: Kind::Kill, ..cut };
         [cut, kill(1000), Fault { kind: Kind::Isolation, lasts_ms: 800, ..kill(1500) }]
+    }
+
+    /// An upgrade that begins early, so that the other faults meet servers of both releases.
+    fn upgrade(rng: &mut Rng) -> Fault {
+        let victim = pick(rng, &[Victim::Any, Victim::Leader]);
+        Fault {
+            at_ms: rng.u64(..FAULT_WINDOW_MS / 3),
+            lasts_ms: rng.u64(..FAULT_WINDOW_MS),
+            kind: Kind::Upgrade,
+            victim,
+        }
     }
 
     /// A jump that lasts for at least a second, in which the nodes notice it and scan for expired messages. It waits for no

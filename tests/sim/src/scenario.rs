@@ -24,7 +24,7 @@ use crate::users::device::Device;
 use crate::users::workload::{self, PEOPLE};
 use crate::users::{admin, alarms, bot, files, legacy, lifecycle, push, rooms, sign_in, test_client, webhooks};
 use crate::watch::{self, messages};
-use crate::{clock_jumps, declarative, faults, persistent, recovery, rollback};
+use crate::{clock_jumps, declarative, faults, persistent, recovery, rollback, upgrade};
 
 /// Virtual time after which a run counts as stuck in a wait without a deadline.
 const RUN_TIME_MAX: Duration = Duration::from_secs(100);
@@ -44,7 +44,7 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOut
     lines.with_writer(std::io::stderr).finish().with(filter).init();
     std::panic::set_hook(Box::new(|panic| fail(format_args!("nothing panics: {panic}"))));
     let observer = |observation: Observation<'_>| match observation {
-        Observation::Schedule(process) => servers::switch_to(process),
+        Observation::Schedule(process) => upgrade::switch_to(process),
         Observation::Fsynced(file) => watch::fsynced(file),
     };
     run_outcome::conclude(sim_os::run(cluster.seed, observer, move || {
@@ -137,8 +137,10 @@ fn form(cluster: Cluster) {
         servers::WEB_NAME.get_or_init(|| "chat.test");
     }
     servers::LIMITS_WRITES.store(cluster.limits_writes, Relaxed);
-    let add_servers =
-        || (1..=cluster.nodes).for_each(|number| drop(Server::add(&format!("n{number}"), cluster.cluster_version)));
+    if cluster.is_old {
+        upgrade::begin_with_previous_release();
+    }
+    let add_servers = || (1..=cluster.nodes).for_each(|number| drop(Server::add(&format!("n{number}"))));
     if cluster.declarative {
         declarative::start(add_servers, &mut Rng::with_seed(cluster.seed));
     } else {
@@ -221,7 +223,7 @@ fn inject_faults(plan: &Plan, devices: &[Arc<Device>], file_link: Option<String>
     if plan.persistent.is_some() {
         persistent::sign_up_probe();
     }
-    let administrators = if plan.cluster.admin { admin::start(plan.seed, plan.cluster) } else { Vec::new() };
+    let administrators = if plan.cluster.admin { admin::start(plan.seed) } else { Vec::new() };
     if let Some(persistent) = plan.persistent {
         *lock(&EXTRA_TIME) = persistent.time_max();
         persistent.run(devices);

@@ -2,7 +2,6 @@
 //!
 //! A node that exits for a reason that the operator does not expect violates an invariant.
 
-use std::collections::BTreeMap;
 use std::mem::ManuallyDrop;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -25,14 +24,13 @@ use node_consensus::cluster::identity::{IDENTITY, IdentityError};
 use node_storage::fault::{Cause, Fault};
 use rig::admin::{self, Status};
 use sim_os::{DiskHealth, DiskImage, Machine, Process};
-use wire::replication::command::CLUSTER_VERSION;
 use wire::replication::join::JoinRefusal;
 
 use crate::coverage::Observed;
 use crate::plan::Moment;
 use crate::run_outcome::{count, fail, lock, reach};
 use crate::time::{POLL_INTERVAL, ms};
-use crate::watch;
+use crate::{upgrade, watch};
 
 const PORT: u16 = 5555;
 const DATA_DIR: &str = "/data";
@@ -54,9 +52,6 @@ pub(crate) static LIMITS_WRITES: AtomicBool = AtomicBool::new(false);
 
 /// Servers that are members or are joining.
 static SERVERS: Mutex<Vec<Arc<Server>>> = Mutex::new(Vec::new());
-
-/// Highest cluster version that each node process supports.
-static VERSIONS: Mutex<BTreeMap<Process, u16>> = Mutex::new(BTreeMap::new());
 
 /// `--web-name` of all servers, if they have a web CA.
 pub(crate) static WEB_NAME: OnceLock<&str> = OnceLock::new();
@@ -90,8 +85,6 @@ struct ServerState {
     had_bad_disk: bool,
     has_old_disk: bool,
     is_being_removed: bool,
-    /// Whether the node has joined while faults were under way.
-    joined_late: bool,
     /// Whether the operator has taken `--peers` out of the configuration.
     omits_peers: bool,
 }
@@ -100,16 +93,10 @@ pub(crate) fn all() -> Vec<Arc<Server>> {
     lock(&SERVERS).clone()
 }
 
-/// Sets the supported cluster version for a process, because nodes keep it in a static variable that all of them share.
-pub(crate) fn switch_to(process: Process) {
-    if let Some(&version) = lock(&VERSIONS).get(&process) {
-        node_base::tunables::set_cluster_version(version);
-    }
-}
-
 impl Server {
     /// Sets up a machine. The first one bootstraps the cluster, and the others join.
-    pub(crate) fn add(name: &str, cluster_version: u16) -> Arc<Server> {
+    pub(crate) fn add(name: &str) -> Arc<Server> {
+        let cluster_version = upgrade::installed_version();
         let state =
             Mutex::new(ServerState { cluster_version, needs_code: !all().is_empty(), ..ServerState::default() });
         let server = Arc::new(Server { name: name.to_owned(), machine: Machine::new(name), state });
@@ -163,15 +150,14 @@ impl Server {
         self.state().is_held_down = false;
     }
 
-    /// Installs the newest release, and runs `node recover --yes`.
+    /// Runs `node recover --yes`.
     pub(crate) fn recover(&self) -> Result<()> {
-        self.upgrade();
         let (answer, answered) = std::sync::mpsc::channel();
         let process = self.machine.start(move || {
             let recovered = recover(Path::new(DATA_DIR), false, |takeover| confirm::takeover(takeover).map(drop));
             drop(answer.send(recovered.map(drop)));
         });
-        lock(&VERSIONS).insert(process, CLUSTER_VERSION);
+        upgrade::note_start(process, self.state().cluster_version);
         process.join();
         answered.try_recv()?.context(self.name.clone())
     }
@@ -203,9 +189,15 @@ impl Server {
         }
     }
 
-    /// Installs the newest release, for the next start.
+    /// Whether this machine lacks the release that the operator installs now.
+    pub(crate) fn is_outdated(&self) -> bool {
+        self.state().cluster_version < upgrade::installed_version()
+    }
+
+    /// Installs that release, and restarts the node.
     pub(crate) fn upgrade(&self) {
-        self.state().cluster_version = CLUSTER_VERSION;
+        self.state().cluster_version = upgrade::installed_version();
+        self.stop();
     }
 
     pub(crate) fn set_disk(&self, health: DiskHealth) {
@@ -218,7 +210,7 @@ impl Server {
     /// Installs an empty disk, and joins as a new server under the old name.
     pub(crate) fn wipe(&self) {
         self.machine.replace_disk(DiskImage::blank());
-        self.mark_late_join();
+        watch::forget(self.machine);
         let mut state = self.state();
         (state.needs_code, state.has_old_disk) = (true, false);
     }
@@ -226,14 +218,7 @@ impl Server {
     /// Deletes the databases but keeps the identity, so that the node rejoins automatically.
     pub(crate) fn lose_databases(&self) {
         self.machine.replace_disk(self.machine.image().without(|file| file.to_string_lossy().contains(".db")));
-        self.mark_late_join();
-    }
-
-    /// Records that a new node of the newest release will join from this machine.
-    pub(crate) fn mark_late_join(&self) {
         watch::forget(self.machine);
-        self.upgrade();
-        self.state().joined_late = true;
     }
 
     /// Rolls the disk back to an earlier image of it.
@@ -245,7 +230,7 @@ impl Server {
         let identity = Path::new(DATA_DIR).join(IDENTITY);
         let has_identity = self.machine.with_bytes(&identity, |_| ()).is_some();
         if !has_identity && HAVE_SECRET.load(Relaxed) {
-            self.mark_late_join();
+            watch::forget(self.machine);
         }
     }
 
@@ -284,9 +269,6 @@ impl Server {
                 sleep(down_for);
                 continue;
             }
-            if self.joins_before_version_rises() {
-                reach(Observed::JoinBeforeVersionRises);
-            }
             self.start().join();
             let Some(error) = self.state().error.take() else { continue };
             if error.is_removal() && self.state().is_being_removed {
@@ -316,22 +298,12 @@ impl Server {
         }
     }
 
-    fn joins_before_version_rises(&self) -> bool {
-        let is_joining = self.state().joined_late;
-        let are_upgraded = self.others().all(|other| other.state().cluster_version == CLUSTER_VERSION);
-        // The first checkpoint of the date needs the new version.
-        is_joining && are_upgraded && watch::administration().date.is_none()
-    }
-
     fn is_told_of_old_disk(&self, error: &RunError) -> bool {
         self.state().has_old_disk && matches!(error, RunError::Fenced(reason) if reason.contains("is older than"))
     }
 
     fn follow_advice(&self, error: &RunError) {
-        let ServerState { had_bad_disk, has_old_disk, is_being_removed, .. } = *self.state();
-        // A cluster version upgrade waits neither for a server that has lost its vote nor for one that the leader has
-        // never contacted.
-        let may_be_outdated = is_being_removed || all().iter().any(|server| server.state().joined_late);
+        let ServerState { had_bad_disk, has_old_disk, .. } = *self.state();
         match error {
             _ if self.is_told_of_old_disk(error) => self.wipe(),
             RunError::Bootstrap(BootstrapError::Identity(IdentityError::Stale { .. })) if has_old_disk => self.wipe(),
@@ -342,7 +314,6 @@ impl Server {
             }
             RunError::RejoinFailed { source, .. } if matches!(&**source, BootstrapError::RejoinRefused(refusal) if is_transient(refusal)) =>
                 {}
-            _ if may_be_outdated && error.to_string().contains("requires cluster version") => self.upgrade(),
             _ if had_bad_disk
                 && !matches!(
                     error,
@@ -377,7 +348,7 @@ impl Server {
                 server.state().error = Some(error);
             }
         });
-        lock(&VERSIONS).insert(process, state.cluster_version);
+        upgrade::note_start(process, state.cluster_version);
         (state.process, state.signal, state.had_bad_disk) =
             (Some(process), Some(ManuallyDrop::new(signal)), state.has_bad_disk);
         process

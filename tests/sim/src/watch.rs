@@ -25,11 +25,11 @@ use crate::checks::messages::Messages;
 use crate::checks::push::Pushes;
 use crate::checks::rooms::Rooms;
 use crate::checks::rows::{Commands, Row, audits, groups};
-use crate::copies;
 use crate::coverage::Observed;
 use crate::plan::Moment;
 use crate::run_outcome::{count, fail, lock, reach, require};
 use crate::time::true_ms;
+use crate::{copies, upgrade};
 
 #[derive(Default)]
 struct Watch {
@@ -221,6 +221,7 @@ pub(crate) fn step(step: Step<'_>) {
         Step::SnapshotReceived => Moment::SnapshotReceived,
         Step::Installed(..) => return count("snapshots installed", 1),
         Step::FileHeld(_) => Moment::FileHeld,
+        Step::Linked(version) => return require(upgrade::check_link(version)),
         Step::PushBarrier => return watch.pushes.barrier(machine, &rooms()),
         Step::Pushed { device, user, message } => {
             return require(

@@ -88,6 +88,7 @@ impl Consensus {
             | Step::SnapshotReceived
             | Step::FileHeld(_)
             | Step::FileRemoved(_)
+            | Step::Linked(_)
             | Step::PushBarrier
             | Step::Pushed { .. }
             | Step::AlarmPushed { .. }

@@ -1,7 +1,7 @@
 //! Invariants of the verified date: a jump of all clocks makes nothing expire early (docs/adr/0071).
 //!
 //! The oracle measures ages in true time. A confirmation makes a wrong date official, so it allows an error of that size
-//! for the rest of the run. So does every timestamp before the first checkpoint, because release 0.1.0 trusts its clocks.
+//! for the rest of the run. So does every timestamp before the first checkpoint, because the clocks have nothing to be compared with.
 
 use std::collections::BTreeMap;
 

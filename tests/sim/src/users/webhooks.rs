@@ -68,8 +68,7 @@ pub(crate) fn visit(address: SocketAddr, rng: &mut Rng, retries: bool) -> Result
     Ok(())
 }
 
-/// Checks that a webhook has mentioned nobody but the owner, and only where its text says so. A cluster that is being
-/// upgraded may leave the mention out.
+/// Checks that a webhook has mentioned nobody but the owner, and only where its text says so.
 fn check_mentions(room: u64, webhook: u64, owner: u64) -> Result<()> {
     let rooms = watch::rooms();
     for posted in rooms.all[&room].messages.iter().filter(|posted| posted.sender == webhook) {

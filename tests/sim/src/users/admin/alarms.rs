@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use anyhow::{Context, Result, ensure};
 use client_core::command::Command;
 use fastrand::Rng;
-use wire::replication::command::CLUSTER_VERSION;
 use wire::v2::alarm::AlarmMode;
 
 use super::session::Session;
@@ -15,7 +14,7 @@ use crate::users::rooms::{LOBBY, STAFF};
 use crate::users::workload::think_and_continue;
 use crate::{servers, watch};
 
-/// Makes the first two rooms alarm rooms, one in each mode. A cluster that is old, or that gets its first administrator
+/// Makes the first two rooms alarm rooms, one in each mode. A cluster that gets its first administrator
 /// during the faults, leaves that to [`visit`].
 pub(crate) fn set_up(cluster: Cluster) -> Result<()> {
     let server = &servers::all()[0];
@@ -23,9 +22,6 @@ pub(crate) fn set_up(cluster: Cluster) -> Result<()> {
         operator::add_administrator(server)?;
     }
     let Some(&user) = accounts::ids(|it| it.is_admin()).first() else { return Ok(()) };
-    if cluster.cluster_version < CLUSTER_VERSION {
-        return Ok(());
-    }
     let mut session = Session::log_in(server.address(), user)?;
     for (name, mode) in [(LOBBY, AlarmMode::FirstAnswer), (STAFF, AlarmMode::RollCall)] {
         let room = watch::rooms().all.iter().find(|(_, room)| room.row.name == name).map(|(&id, _)| id);

@@ -25,7 +25,6 @@ use client_core::command::Command;
 use contract::client::password;
 use fastrand::Rng;
 use sim_os::{Machine, Process};
-use wire::replication::command::CLUSTER_VERSION;
 use wire::v2::admin::AdminAct;
 use wire::v2::room::Role;
 
@@ -66,7 +65,7 @@ pub(crate) fn set_up(cluster: Cluster) -> Result<()> {
 }
 
 /// Starts the clients and the operator. They have a random stream of their own, so other clients choose as without them.
-pub(crate) fn start(seed: u64, cluster: Cluster) -> Vec<Process> {
+pub(crate) fn start(seed: u64) -> Vec<Process> {
     let rng = &mut Rng::with_seed(seed.swap_bytes() ^ 0xad).fork();
     let visits: [(&str, Visit); _] = [
         ("admin", session::visit_as_admin),
@@ -80,6 +79,5 @@ pub(crate) fn start(seed: u64, cluster: Cluster) -> Vec<Process> {
         let mut rng = rng.fork();
         Machine::new(name).start(move || visit_servers(&mut rng, visit))
     };
-    let script = || Machine::new("script").start(operator::write_at_new_servers);
-    visits.map(start).into_iter().chain((cluster.cluster_version < CLUSTER_VERSION).then(script)).collect()
+    visits.map(start).into()
 }

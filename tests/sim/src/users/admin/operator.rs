@@ -10,8 +10,6 @@ use wire::v2::admin::{AdminAct, Setting};
 
 use super::{accounts, actions, import, links};
 use crate::servers::{self, Server};
-use crate::time::ms;
-use crate::users::workload::is_workload_running;
 use crate::watch;
 
 /// Validity of a link in seconds.
@@ -54,18 +52,6 @@ pub(super) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
         return set_up(server);
     }
     choose(has_admin, rng).map_or(Ok(()), |action| manage(server, action))
-}
-
-/// Sends a write of the newest cluster version to each new server as soon as it listens. It may then have no state yet, and
-/// so not know that a voter is older. No client can log in that early, and most commands wait for a read barrier.
-pub(super) fn write_at_new_servers() {
-    let mut known = servers::all().len();
-    while is_workload_running() {
-        std::thread::sleep(ms(5));
-        let Some(server) = servers::all().into_iter().nth(known) else { continue };
-        let answer = server.ask(json!({ "command": "forget-files", "files": [] }));
-        known += usize::from(answer.map_or_else(|error| format!("{error:#}").contains("this feature"), |_| true));
-    }
 }
 
 fn choose(has_admin: bool, rng: &mut Rng) -> Option<Value> {

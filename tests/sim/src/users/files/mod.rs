@@ -18,7 +18,6 @@ use node_consensus::files::census::Census;
 use node_storage::free_space::Disk;
 use serde_json::json;
 use sim_os::{DiskHealth, Machine};
-use wire::replication::command::CLUSTER_VERSION;
 
 use super::workload::{greet, visit_servers};
 use crate::plan::{Plan, pick};
@@ -72,8 +71,7 @@ pub(crate) fn finish(plan: &Plan, rng: &mut Rng) {
             true => reinstall(pick(rng, &servers::all()).as_ref(), rng),
             false => replace_all_servers(rng),
         },
-        // The older release cannot give up files.
-        1 | 2 if plan.cluster.cluster_version == CLUSTER_VERSION => lose_all_copies(pick(rng, &stored), rng),
+        1 | 2 => lose_all_copies(pick(rng, &stored), rng),
         _ => retry_until(sim_os::now() + STAGE_TIMEOUT, "people can log in", || {
             reader::lose_access(pick(rng, &servers::all()).address())
         }),
@@ -154,9 +152,8 @@ fn reinstall(server: &Server, rng: &mut Rng) {
 fn replace_all_servers(rng: &mut Rng) {
     count("replacements of all servers", 1);
     for old in servers::all() {
-        let new = Server::add(&format!("after-{}", old.name), CLUSTER_VERSION);
+        let new = Server::add(&format!("after-{}", old.name));
         new.machine.set_disk(only_for_text());
-        new.mark_late_join();
         retry_until(sim_os::now() + STAGE_TIMEOUT, "every server is back in time", servers::all_vote);
         let space_after = ms(rng.u64(..2000));
         std::thread::spawn(move || {

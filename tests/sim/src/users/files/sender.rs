@@ -133,7 +133,6 @@ fn act(driver: &Driver, model: &Model, rng: &mut Rng) -> Result<()> {
         _ => {
             let preview = (rng.u8(..4) == 0).then(|| blob(100, rng)).transpose()?;
             let content = blob(pick(rng, &SIZES), rng)?;
-            // During an upgrade the node has to remove this, or the replicas of the older release would diverge.
             let playback = preview.is_none().then(|| Playback { duration_ms: 1000, ..Playback::default() });
             let files = vec![Attachment { name: "a.bin".into(), content, preview, playback, ..Attachment::default() }];
             let (to, references) = (Target::Username(READER.into()), References { files, ..References::default() });

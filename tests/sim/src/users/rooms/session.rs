@@ -19,8 +19,8 @@ use crate::users::workload::dial;
 use crate::watch::{self, messages};
 
 /// Refusals by the rules of rooms. They consume the sequence number, so the session can go on.
-pub(crate) const REFUSALS: [Code; 6] =
-    [Code::NotAllowed, Code::NoSuchConversation, Code::NotYours, Code::Outdated, Code::NotYet, Code::NoSuchMessage];
+pub(crate) const REFUSALS: [Code; 5] =
+    [Code::NotAllowed, Code::NoSuchConversation, Code::NotYours, Code::Outdated, Code::NoSuchMessage];
 
 /// Whether the rules have refused a write. The session can then go on.
 pub(crate) fn is_refusal(write: &Write, code: Code) -> bool {
