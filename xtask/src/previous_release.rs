@@ -15,11 +15,11 @@ use crate::steps::{output, step};
 use crate::system::PYTHON;
 use crate::web::{self, PageProfile};
 
-/// The commit of the previous release, which is 0.1.0. docs/releasing.md says when to change it.
-const COMMIT: &str = "1749e6a1";
+/// The commit of the previous release, which is 0.2.0. docs/releasing.md says when to change it.
+const COMMIT: &str = "a7165edd";
 
 /// Directory of the firmware in that commit.
-const FIRMWARE: &str = "tests/firmware";
+const FIRMWARE: &str = "wire/firmware";
 
 /// Installs what the suite needs, and builds the server and every client of [`COMMIT`] in [`previous_release`].
 ///

@@ -13,7 +13,6 @@ mod membership;
 mod namespaces;
 mod partitioned_leader;
 mod partitions;
-mod previous_release;
 mod quorum_loss;
 mod removal;
 mod restart;

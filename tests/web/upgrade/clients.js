@@ -46,6 +46,8 @@ export const parseLines = (text) => text.split("\n").filter(Boolean).map((line) 
 export class Writer {
   /** Number of messages that the cluster has acknowledged. */
   count = 0;
+  /** Longest time that one of them took. */
+  longestWaitMs = 0;
   #isStopping = false;
   #failure;
   #finished;
@@ -57,7 +59,9 @@ export class Writer {
 
   async #write(user, conversation) {
     while (!this.#isStopping) {
+      const began = Date.now();
       await user.send(conversation, `write ${this.count + 1}`);
+      this.longestWaitMs = Math.max(this.longestWaitMs, Date.now() - began);
       this.count++;
     }
   }

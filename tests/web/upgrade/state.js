@@ -31,12 +31,12 @@ export async function fillCluster(t, cluster, link, admin) {
     await fillConversations(t, ben, cy),
     await fillAdministration(t, node, link, admin, ben),
     await fillPush(t, cluster, ben),
+    await fillAlarm(admin, ben, cy),
   ];
   await node.command("import", "--from", "slack", SLACK_EXPORT, "--yes");
+  checks.push(await fillSignIn(t, cluster));
 
   const exported = await exportOf(node);
-  // This comes after the export, because 0.2.0 no longer exports the password of an account with a second factor.
-  checks.push(await fillSignIn(t, cluster));
   const audit = await admin.json("admin", "audit");
   const reports = await admin.json("admin", "reports");
   const devices = await ben.json("devices");
@@ -125,6 +125,18 @@ async function fillAdministration(t, node, link, admin, ben) {
     assert.ok((await fetch(url, { method: "POST", body: JSON.stringify({ text: "build passed" }) })).ok);
     assert.equal((await ben.json("history", "room:project")).at(-1).text, "build passed");
   };
+}
+
+/** Leaves a roll call open, with a call for help. */
+async function fillAlarm(admin, ben, cy) {
+  await admin.run("room", "create", "deck", "ben", "cy");
+  await admin.run("room", "role", "deck", "ben", "moderator");
+  await admin.run("alarm", "set", "deck", "roll-call");
+  await ben.run("alarm", "raise", "deck", "Smoke");
+  await cy.run("alarm", "answer", "deck", "help");
+  const answers = async () => (await ben.json("alarm", "status", "deck")).map(({ username, answer }) => ({ username, answer }));
+  const before = await answers();
+  return async () => assertKept(before, await answers());
 }
 
 /** Adds an account of a directory, and one with a second factor. */

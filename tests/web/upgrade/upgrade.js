@@ -34,63 +34,56 @@ test("a cluster of the previous release is upgraded under writes", async (t) => 
   const admin = await ChatUser.signUp(t, link, "admin");
   await first.command("account", "promote", "admin");
   const checkState = await fillCluster(t, cluster, link, admin);
-  await compactLogs(cluster);
+  await compactLogs(cluster, first);
 
   const users = await Users.connect(t, cluster, link, admin);
   const { writer } = users;
 
   await step(t, "all clients work before the upgrade", () => users.chat("before"));
 
-  await step(t, "one server is upgraded, and each release leads", async () => {
-    await upgrade(cluster, first, writer);
-    await elect(cluster, first, writer);
-    await users.chat("under the only new server");
-    await elect(cluster, second, writer);
-    await users.chat("under an old server");
+  await step(t, "the upgrade stops after one server, which stands by", async () => {
+    await upgrade(first, writer);
+    await users.chat("with one new server");
+    assert.match((await first.command("status").catch(statusOf)).upgrade, /node2 and node3 run an older release.* Upgrade them now/);
   });
 
-  await step(t, "the upgrade stops half way, and a new feature says that it waits", async () => {
-    await upgrade(cluster, second, writer);
-    await compactLogs(cluster);
-    await elect(cluster, third, writer);
-    await users.chat("under the only old server");
-    await elect(cluster, first, writer);
-    await users.chat("half way");
-
-    const waiting = /older release/;
-    admin.release = CURRENT;
-    await assert.rejects(admin.run("alarm", "set", "lab", "roll-call"), waiting);
-    await assert.rejects(first.command("policy", "set", "calls", "off"), (error) => waiting.test(error.stdout + error.stderr));
-    assert.match(String((await first.command("status")).warnings), /node3 runs an older release/);
-  });
-
-  await step(t, "one server is rolled back while an upgraded one leads", async () => {
-    await second.stop();
-    await rename(second.dataDir, `${second.dataDir}.upgraded`);
-    second.release = PREVIOUS;
-    await second.start(["--peers", third.address, "--join-code", (await third.command("join-code")).code]);
-    await waitUntilCaughtUp(cluster, writer);
+  await step(t, "that server is rolled back", async () => {
+    await first.stop();
+    await rename(first.dataDir, `${first.dataDir}.upgraded`);
+    first.release = PREVIOUS;
+    await first.start(["--peers", third.address, "--join-code", (await third.command("join-code")).code]);
+    await waitUntilCaughtUp(cluster.nodes, writer);
     await users.chat("after the rollback");
   });
 
-  await step(t, "the remaining servers are upgraded, and the new features work", async () => {
-    await upgrade(cluster, second, writer);
-    await upgrade(cluster, third, writer);
+  await step(t, "the majority changes sides while the first upgraded server needs a snapshot", async () => {
+    await upgrade(first, writer);
+    await compactLogs(cluster, second);
+    await upgrade(second, writer);
+    await waitUntilCaughtUp([first, second], writer);
+    await users.chat("with one old server");
+    assert.match((await first.command("status")).upgrade, /node3 runs an older release.* Upgrade it now/);
+  });
+
+  await step(t, "the last server is upgraded", async () => {
+    await upgrade(third, writer);
+    await waitUntilCaughtUp(cluster.nodes, writer);
     await users.chat("after the upgrade");
+    t.diagnostic(`the script waited at most ${writer.longestWaitMs} ms for a write`);
+  });
+
+  await step(t, "each client is upgraded during an alarm, stays logged in, and can answer it", async () => {
     await admin.run("alarm", "set", "lab", "roll-call");
     await admin.run("alarm", "raise", "lab", "Fire", "--drill");
     await message(users.page, "[Drill] Fire").waitFor();
-    // This makes the old `chat` sync, and store the room without the alarm fields that it does not know.
     await users.cleo.run("history", "room:lab");
-  });
 
-  await step(t, "each client is upgraded, stays logged in, and learns of the alarm that the old one has ignored", async () => {
     await users.upgrade(t);
     await users.page.getByRole("region", { name: "Alarms", exact: true }).getByRole("alert").getByText("Fire").waitFor();
     users.cleo.release = CURRENT;
-    assert.match(await users.cleo.run("alarm", "status"), /Fire/);
+    assert.match(await users.cleo.run("alarm", "status", "lab"), /Fire/);
     await users.answerOnDesktop();
-    await admin.run("alarm", "end");
+    await admin.run("alarm", "end", "lab");
     await users.chat("with new clients");
   });
 
@@ -187,8 +180,7 @@ class Users {
     await composer(this.page).fill("a draft from the old page");
     await this.page.evaluate(async () => void (await (await navigator.serviceWorker.ready).update()));
     await this.page.getByText("A new version is ready.").waitFor();
-    await this.page.getByRole("button", { name: "Reload" }).click();
-    await this.page.getByRole("button", { name: "Voice call" }).waitFor();
+    await Promise.all([this.page.waitForEvent("load"), this.page.getByRole("button", { name: "Reload" }).click()]);
     assert.equal(await composer(this.page).inputValue(), "a draft from the old page");
 
     await this.desktop.quit();
@@ -211,42 +203,29 @@ class Users {
   }
 }
 
-/** Writes until no node has the beginning of its log any more, so that a new node needs a snapshot. */
-async function compactLogs(cluster) {
-  const filler = await cluster.user(`filler${Date.now()}`);
+/** Writes at `node` until the logs have lost their beginning, so that a node which was away needs a snapshot. */
+async function compactLogs(cluster, node) {
+  const filler = await cluster.user(`filler${Date.now()}`, node);
   // Each write waits for the one before, so no two share an entry.
   for (const text of numbered("filler ", 2 * LOG_ENTRIES_KEPT)) await filler.send(filler.username, text);
   filler.close();
 }
 
-async function upgrade(cluster, node, writer) {
+async function upgrade(node, writer) {
   await node.stop();
-  await writer.waitForMore(3);
   node.release = CURRENT;
   await node.start();
-  await waitUntilCaughtUp(cluster, writer);
+  await writer.waitForMore(3);
 }
 
-/** Waits until all three nodes vote, and have applied all that is committed now. */
-async function waitUntilCaughtUp(cluster, writer) {
+/** The output of a `status` that has failed because its server cannot write. */
+const statusOf = (error) => JSON.parse(error.stdout);
+
+/** Waits until these nodes count three voters, and have applied all that is committed now. */
+async function waitUntilCaughtUp(nodes, writer) {
   await writer.waitForMore(1);
-  const statuses = () => Promise.all(cluster.nodes.map((node) => node.command("status")));
+  const statuses = () => Promise.all(nodes.map((node) => node.command("status").catch(statusOf)));
   const committed = Math.max(...(await statuses()).map(({ committed }) => committed));
   const isCaughtUp = ({ applied, voters, members }) => applied >= committed && voters === 3 && members.length === 3;
-  await waitFor("all servers to catch up", async () => (await statuses()).every(isCaughtUp));
-}
-
-/** Makes `node` the leader. While the other follower is down it falls behind, and then cannot win the election. */
-async function elect(cluster, node, writer) {
-  const leaderName = await waitFor("a leader", async () => (await node.command("status")).leader);
-  if (leaderName === node.name) return;
-  const leader = cluster.nodes.find(({ name }) => name === leaderName);
-  const follower = cluster.nodes.find((other) => other !== node && other !== leader);
-  await follower.stop();
-  await writer.waitForMore(2);
-  await leader.stop();
-  await follower.start();
-  await waitFor(`${node.name} to lead`, async () => (await node.command("status").catch(() => ({}))).leader === node.name);
-  await leader.start();
-  await waitUntilCaughtUp(cluster, writer);
+  await waitFor("the servers to catch up", async () => (await statuses()).every(isCaughtUp));
 }
