@@ -29,6 +29,26 @@ fn partitioned_leader_is_replaced_and_its_clients_fail_over() {
     load.end(&cluster);
 }
 
+/// The follower goes on receiving that leader's heartbeats.
+#[test]
+fn client_leaves_a_follower_that_is_partitioned_together_with_the_leader() {
+    let (cluster, network) = proxy::start(5);
+    let minority = [cluster.leader(), cluster.follower()];
+    let mut device = Device::new_user(&cluster.nodes[minority[1]], "cyd");
+    let inside = minority.map(|index| cluster.nodes[index].address());
+    for outside in cluster.addresses().into_iter().filter(|address| !inside.contains(address)) {
+        for node in inside {
+            network.cut(node, outside);
+            network.cut(outside, node);
+        }
+    }
+    device.ask(Command::view_limit(3)).unwrap();
+
+    network.heal();
+    cluster.wait_voters(5);
+    cluster.finish();
+}
+
 #[test]
 fn isolated_leader_acks_no_writes_and_marks_reads_stale() {
     let (cluster, network) = proxy::start(3);

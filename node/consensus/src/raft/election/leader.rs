@@ -116,13 +116,22 @@ impl Leadership {
         let mut metrics = self.metrics.clone();
         let mut progress = self.progress.clone();
         let mut paused = self.paused.subscribe();
+        let mut links = self.peers.links();
         let mut shown = None;
         loop {
             let leader = self.leader();
+            let reaches_majority = self.reaches_majority();
             // The metrics also change with each message of the leader.
             let view = {
                 let RaftServerMetrics { vote, state, membership_config, .. } = &*metrics.borrow_and_update();
-                Some((leader, *vote, *state, *membership_config.log_id(), *paused.borrow_and_update()))
+                Some((
+                    leader,
+                    *vote,
+                    *state,
+                    *membership_config.log_id(),
+                    *paused.borrow_and_update(),
+                    reaches_majority,
+                ))
             };
             let is_back = leader.is_some() && self.reported_none.swap(false, Relaxed);
             if std::mem::replace(&mut shown, view) != view || is_back {
@@ -133,6 +142,7 @@ impl Leadership {
                 result = metrics.changed() => if result.is_err() { return },
                 Ok(()) = progress.changed(), if leader.is_none() && self.has_leader_role() => {}
                 Ok(()) = paused.changed() => {}
+                Ok(()) = links.changed() => {}
                 () = self.contact.changed() => {}
                 () = tokio::time::sleep(self.proof_valid_for(leader == Some(self.node))), if leader.is_some() => {}
             }
@@ -231,9 +241,12 @@ impl Leadership {
         }
     }
 
-    /// The leader as clients are told it. A paused node names none, so that they move to a node with current data.
+    /// The leader as clients are told it.
+    ///
+    /// A paused node names none, so that they move to a node with current data. Nor does a node without links to a
+    /// majority: it may be partitioned together with its leader, whose heartbeats then go on.
     pub fn leader_for_clients(&self) -> Option<u64> {
-        self.leader().filter(|_| !self.is_paused())
+        self.leader().filter(|_| !self.is_paused() && self.reaches_majority())
     }
 
     /// Whether this node receives no entries, because its disk is nearly full and the others can commit without it.
@@ -387,7 +400,7 @@ impl Leadership {
 
     /// Whether clients must use other servers, because the majority of the voters runs another release.
     pub fn is_on_standby(&self) -> bool {
-        self.leader().is_none() && self.release_split().is_some_and(|split| split.others_have_majority())
+        self.release_split().is_some_and(|split| split.others_have_majority())
     }
 
     /// Whether this node has links to a majority of the voters.
