@@ -1,9 +1,16 @@
 //! The formats of all releases, which must never change. docs/releasing.md says when to add a row.
 
+use std::fs;
+use std::path::Path;
+
 use sha2::{Digest, Sha256};
 use wire::replication::command::CLUSTER_VERSION;
 
+use crate::fault::FaultLatch;
+use crate::machine::state::StateDb;
+use crate::raft_log::entry::LogEntry;
 use crate::schema::MIGRATIONS;
+use crate::testing::open_log;
 
 struct Release {
     version: &'static str,
@@ -40,4 +47,30 @@ fn each_release_has_one_cluster_version_and_one_migration() {
     let unreleased = u16::from(newest.version != env!("CARGO_PKG_VERSION"));
     assert_eq!(CLUSTER_VERSION, newest.cluster_version + unreleased);
     assert_eq!(MIGRATIONS.len(), RELEASES.len() + usize::from(unreleased));
+}
+
+/// Replays the frozen logs of `tests/old`. Another hash means that a rule has changed for entries that are already stored.
+#[test]
+fn stored_entries_apply_as_they_did() {
+    let old = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/old");
+    let fixtures = fs::read_dir(old).unwrap().map(|entry| entry.unwrap().path());
+    let fixtures = Vec::from_iter(fixtures.filter(|path| path.join("early-state.db").exists()));
+    assert!(fixtures.len() >= RELEASES.len());
+
+    for fixture in fixtures {
+        let copy = tempfile::tempdir().unwrap();
+        let files = fs::read_dir(fixture.join("data")).unwrap().map(|entry| entry.unwrap().path());
+        for file in files.chain([fixture.join("early-state.db")]).filter(|path| path.is_file()) {
+            fs::copy(&file, copy.path().join(file.file_name().unwrap())).unwrap();
+        }
+        let frozen = StateDb::open(&copy.path().join("state.db")).unwrap();
+        let mut replayed = StateDb::open(&copy.path().join("early-state.db")).unwrap();
+        let log = open_log(&copy.path().join("log.db"), FaultLatch::default());
+
+        let missing = replayed.applied().unwrap().index + 1..frozen.applied().unwrap().index + 1;
+        assert!(!missing.is_empty());
+        let (entries, _) = log.read(missing, usize::MAX).unwrap();
+        replayed.apply(entries.iter().map(LogEntry::as_wire)).unwrap();
+        assert_eq!(replayed.state_hash(), frozen.state_hash(), "{}", fixture.display());
+    }
 }
