@@ -79,10 +79,8 @@ use super::stall::StallDetector;
 use super::work::{Client, SessionTicket, Work};
 use crate::connection::bridge::{AnswerMemory, CallOptions, Outgoing};
 
+pub(crate) use self::shared::ON_STANDBY;
 pub(super) use self::shared::V2;
-
-/// What a client of any dialect is told while the majority of the voters runs another release than this node.
-pub(crate) const ON_STANDBY: &str = "this server waits for an upgrade to finish; connect to another one";
 
 /// Delay before a failed read of changes is retried.
 const FEED_RETRY_INTERVAL: Duration = Duration::from_millis(200);

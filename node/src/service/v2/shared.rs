@@ -9,6 +9,7 @@ use chat_state::features::AdvanceReceipts;
 use chat_state::op::{Cost, EncodedOp};
 use node_base::fairness::rate::RateLimited;
 use node_base::limits::RETRY_AT_RATE_MIN;
+use node_base::trace_hooks::{self, EdgeCase};
 use node_base::tunables::tunables;
 use node_consensus::raft::io::propose::ProposeError;
 use node_storage::query::sync::RoomSync;
@@ -22,7 +23,6 @@ use wire::v2::item::Node;
 use wire::v2::reply::Welcome;
 use wire::v2::{Code, Event, List, Reply, request};
 
-use super::ON_STANDBY;
 use super::accounts::Authenticate;
 use super::calls::check;
 use super::dispatch::{self, IdempotentWrite, Plan};
@@ -40,7 +40,9 @@ use crate::service::backend::{Cluster, NodeAddress, NodeNames};
 use crate::service::client_clocks::ClientClock;
 use crate::service::stall::StallDetector;
 use crate::service::work::Work;
-use node_base::trace_hooks::{self, EdgeCase};
+
+/// What a client of any dialect is told while the majority of the voters runs another release than this node.
+pub(crate) const ON_STANDBY: &str = "this server waits for an upgrade to finish; connect to another one";
 
 /// Retry-after hint, in milliseconds, for a write on a read-only session.
 const RECHECK_HINT_MS: u64 = 1000;

@@ -15,8 +15,7 @@ use crate::state::{Change, Lookup, Rows, State};
 
 /// Changes [`Setting::Calls`].
 ///
-/// Release 0.1.0 cannot decode a [`SetPolicy`](super::SetPolicy) with that setting, and the cluster version that an op
-/// needs follows from its tag alone. So this setting has an op of its own.
+/// Released rules refuse a [`SetPolicy`](super::SetPolicy) with that setting, so it has an op of its own.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetCalls {
     /// Whether calls are turned on afterwards.
