@@ -67,7 +67,8 @@ fn stored_entries_apply_as_they_did() {
         let mut replayed = StateDb::open(&copy.path().join("early-state.db")).unwrap();
         let log = open_log(&copy.path().join("log.db"), FaultLatch::default());
 
-        let missing = replayed.applied().unwrap().index + 1..frozen.applied().unwrap().index + 1;
+        let next_index = |state: &StateDb| state.applied().map_or(0, |id| id.index + 1);
+        let missing = next_index(&replayed)..next_index(&frozen);
         assert!(!missing.is_empty());
         let (entries, _) = log.read(missing, usize::MAX).unwrap();
         replayed.apply(entries.iter().map(LogEntry::as_wire)).unwrap();
