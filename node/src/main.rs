@@ -146,7 +146,7 @@ fn act_as_service(args: &RunArgs) -> io::Result<()> {
 /// before anything in it is changed, so that its own build can still use it.
 fn usable_data_dir(given: Option<PathBuf>) -> Result<PathBuf, Failure> {
     let directory = data_dir(given);
-    node_storage::refuse_pre_release(&directory.join("state.db")).map_err(Failure::usage)?;
+    node_storage::refuse_unknown_format(&directory.join("state.db")).map_err(Failure::usage)?;
     node_consensus::cluster::identity::refuse_newer_format(&directory).map_err(Failure::usage)?;
     Ok(directory)
 }

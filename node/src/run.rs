@@ -214,7 +214,7 @@ impl RunError {
         )
     }
 
-    /// Whether only other settings, or another join code, let the node start.
+    /// Whether only other settings, another join code or a newer release let the node start.
     pub fn is_configuration(&self) -> bool {
         use BootstrapError::{
             BootstrapOff, Code, CodeOfAnother, HalfJoined, NoCode, OtherCluster, Refused, WeakPassphrase,
@@ -235,6 +235,10 @@ impl RunError {
                     | HalfJoined { .. }
                     | WeakPassphrase { .. }
             ),
+            RunError::Consensus(
+                raft::StartError::State(OpenError::Newer { .. })
+                | raft::StartError::Log(log_store::OpenError::Newer { .. }),
+            ) => true,
             // A port may become free, and an address may come late from DHCP.
             RunError::Listen(error) => error.source.kind() == io::ErrorKind::PermissionDenied,
             _ => false,

@@ -53,7 +53,7 @@ impl Input {
 
         let mut temporary = spool(given)?;
         let mut path = temporary.as_ref().map_or(given, |copy| &copy.path).to_owned();
-        node_storage::refuse_pre_release(&path)?;
+        node_storage::refuse_unknown_format(&path)?;
         let manifest = archive::manifest(&path)?;
 
         let mut files_key = None;

@@ -52,7 +52,7 @@ pub fn member_removal(who: &str, status: &Status) -> String {
         status.members.iter().partition(|member| member.name == who || member.id == who);
     let server = match named[..] {
         [one] => {
-            let state = if one.connected { "running" } else { "not reached" };
+            let state = if one.connected || one.other_release.is_some() { "running" } else { "not reached" };
             format!("{} (id {}, {}, {state})", one.name, one.id, one.address)
         }
         _ => who.to_owned(),

@@ -470,7 +470,7 @@ impl Monitored for RunningNode {
         vec![
             Condition { is_waived: needs_next_upgrade, ..condition("majority", no_leader) },
             condition("history", fork),
-            condition("vote", waits),
+            Condition { is_waived: needs_next_upgrade, ..condition("vote", waits) },
             condition("files", files.map(|error| error.to_string())),
             condition("disk", full),
             condition("members", self.restart_hazard()),
@@ -500,7 +500,10 @@ impl RunningNode {
             let fault = self.consensus.rollback_guard.fault(member.id);
             let release = self.consensus.settings.release_of(member.id);
             let other_release = leadership.other_release(member.id);
-            MemberStatus { fault, release, other_release, ..MemberStatus::new(member, voter, unreached_for, ahead_ms) }
+            let status = MemberStatus::new(member, voter, unreached_for, ahead_ms);
+            // Its advice is for a member that does not answer.
+            let note = status.note.filter(|_| other_release.is_none());
+            MemberStatus { fault, release, other_release, note, ..status }
         };
         leadership.members().into_iter().map(status).collect()
     }

@@ -51,7 +51,7 @@ pub mod tables;
 pub mod testing;
 mod time_zones;
 
-pub use schema::{find_damage, refuse_pre_release};
+pub use schema::{find_damage, refuse_unknown_format};
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;

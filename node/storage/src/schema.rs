@@ -263,14 +263,16 @@ fn version_in_header(path: &Path) -> Option<u32> {
     field(60).map(u32::from_be_bytes).filter(|_| field(68) == Some(APPLICATION_ID.to_be_bytes()))
 }
 
-/// Refuses the `state.db` or the unencrypted backup of a pre-release build, without writing anything. Call this before
-/// the data directory is opened, which already changes files, and never while this process has the database open.
+/// Refuses the `state.db` or the unencrypted backup of a pre-release build or a newer release, without writing anything.
+/// Call this before the data directory is opened, which already changes files, and never while this process has the
+/// database open.
 ///
 /// # Errors
-/// [`OpenError::PreRelease`]. Any other problem is left to the code that opens the database.
-pub fn refuse_pre_release(path: &Path) -> Result<(), OpenError> {
+/// [`OpenError::PreRelease`] or [`OpenError::Newer`]. Any other problem is left to the code that opens the database.
+pub fn refuse_unknown_format(path: &Path) -> Result<(), OpenError> {
     match version_in_header(path) {
         Some(found @ 1..BASELINE_VERSION) => Err(OpenError::PreRelease { path: path.to_owned(), found }),
+        Some(found) if found > VERSION => Err(OpenError::Newer { path: path.to_owned(), found }),
         _ => Ok(()),
     }
 }

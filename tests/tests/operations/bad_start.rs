@@ -230,11 +230,15 @@ impl Served {
 
     /// Starts a node on a copy that `damage` has changed. The start must fail with these words.
     fn refused(&mut self, what: &str, damage: impl FnOnce(&Path), words: &[&str]) {
+        self.refused_with(FAILED, what, damage, words);
+    }
+
+    fn refused_with(&mut self, code: i32, what: &str, damage: impl FnOnce(&Path), words: &[&str]) {
         self.copies += 1;
         let copied = self.dir.path().join(format!("copy{}", self.copies));
         copy_files(&self.original, &copied);
         damage(&copied);
-        self.wrong.refused(what, &mut start_on(&copied), FAILED, words);
+        self.wrong.refused(what, &mut start_on(&copied), code, words);
     }
 }
 
@@ -339,7 +343,9 @@ fn corrupt_database_is_reported_with_a_remedy() {
         for mutation in mutations {
             served.refused(&format!("{file}: {mutation}"), sql(mutation), &[file, "node restore"]);
         }
-        served.refused(&format!("{file}: newer"), sql("PRAGMA user_version = 99"), &[file, "99", "newer release"]);
+        // systemd does not restart the server after this exit code.
+        let newer = sql("PRAGMA user_version = 99");
+        served.refused_with(USAGE, &format!("{file}: newer"), newer, &[file, "99", "newer release"]);
         served.refused(
             &format!("{file}: missing"),
             |dir| fs::remove_file(dir.join(file)).unwrap(),

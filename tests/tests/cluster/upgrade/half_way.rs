@@ -9,7 +9,7 @@ use proto::v2::chat_client::ChatClient;
 use wire::codec::Codec;
 use wire::v2::Code;
 
-use super::{Previous, install_this_release, upgrade};
+use super::{Previous, install_this_release, is_ready, upgrade};
 
 const SENT_AWAY: &str = "this server waits for an upgrade to finish; connect to another one";
 
@@ -115,4 +115,26 @@ fn older_server_exposes_an_upgraded_one_that_has_lost_writes() {
     install_this_release(node);
     let printed = node.fails(None, 5);
     assert!(printed.contains("is older than what this server has acknowledged"), "{printed}");
+}
+
+/// Such a server votes only after all other voters have confirmed its data, for which it needs links to them.
+#[test]
+fn server_whose_data_was_moved_does_not_hold_up_a_rolling_update() {
+    let mut cluster = Previous::Emulated.start_cluster(3);
+    let copy = cluster.profile("copy");
+    let moved = &mut cluster.nodes[2];
+    moved.stop();
+    copy_files(&moved.dir, &copy);
+    moved.restore(&copy);
+    install_this_release(moved);
+    moved.start(None);
+    let waiting = || cluster.nodes[2].admin("status").unwrap()["waiting_for"].to_string();
+    wait_until("the advice to upgrade", || waiting().contains("once all servers run the same release"));
+
+    for index in [1, 0] {
+        wait_until("the upgraded servers to be ready", || cluster.nodes[index + 1..].iter().all(is_ready));
+        upgrade(&mut cluster.nodes[index]);
+    }
+    v2_client::Client::logged_in(cluster.nodes[2].address(), Codec::Samira2, "ann").unwrap();
+    cluster.finish();
 }

@@ -50,3 +50,7 @@ fn upgrade(node: &mut Node) {
     install_this_release(node);
     node.start(None);
 }
+
+fn is_ready(node: &Node) -> bool {
+    node.http_get("/readyz").0 == 200
+}

@@ -13,9 +13,10 @@ use harness::oracle::stored_texts;
 use harness::{now, wait_until};
 use wire::codec::Codec;
 
-use super::{Previous, install_this_release, upgrade};
+use super::{Previous, install_this_release, is_ready, upgrade};
 
-/// Upgrades the servers as Kubernetes does: from the last to the first, each as soon as the upgraded ones are ready.
+/// Upgrades each server as soon as the upgraded ones are ready. The leader is the one that tips the majority, as the manual
+/// advises.
 ///
 /// Returns the longest time without an acknowledged write, and the time for which the server was down that has tipped the
 /// majority.
@@ -28,16 +29,21 @@ fn upgrade_in_turn(previous: Previous, count: usize) -> (Duration, Duration) {
 
     let began = now();
     let mut downtime = Duration::ZERO;
-    for (upgraded, index) in (1..).zip((0..count).rev()) {
-        let node = &mut cluster.nodes[index];
+    let mut older = Vec::from_iter(0..count);
+    for upgraded in 1..=count {
+        let tips_majority = upgraded == count / 2 + 1;
+        let leader = cluster.leader();
+        let next = older.iter().position(|&index| (index == leader) == tips_majority).unwrap();
+        let node = &mut cluster.nodes[older.remove(next)];
         let stopped = now();
         node.stop();
         install_this_release(node);
-        if upgraded == count / 2 + 1 {
+        if tips_majority {
             downtime = stopped.elapsed();
         }
         node.start(None);
-        wait_until("the upgraded servers to be ready", || cluster.nodes[index..].iter().all(is_ready));
+        let are_ready = || (0..count).all(|index| older.contains(&index) || is_ready(&cluster.nodes[index]));
+        wait_until("the upgraded servers to be ready", are_ready);
 
         load.wait_for_more(20);
         // A device that was logged out would be refused.
@@ -59,10 +65,6 @@ fn upgrade_in_turn(previous: Previous, count: usize) -> (Duration, Duration) {
         assert_eq!(stored_texts(&cluster.nodes[0], &format!("at-{0}_at-{0}", node.name)), steps);
     }
     (pause, downtime)
-}
-
-fn is_ready(node: &Node) -> bool {
-    node.http_get("/readyz").0 == 200
 }
 
 fn check_real_upgrade(count: usize) {
@@ -137,6 +139,23 @@ fn first_upgraded_server_goes_back_without_a_loss() {
     cluster.wait_voters(3);
     cluster.finish();
     assert_eq!(stored_texts(&cluster.nodes[2], &chat), ["meanwhile"]);
+}
+
+#[test]
+#[ignore = "compatibility"]
+fn one_of_two_servers_goes_back_through_a_recovery_of_the_other() {
+    let mut cluster = Previous::Real.start_cluster(2);
+    let chat = write(&cluster, "before");
+    upgrade(&mut cluster.nodes[1]);
+
+    cluster.nodes.iter().for_each(Node::stop);
+    downgrade(&mut cluster.nodes[1]);
+    run_previous(&cluster.nodes[0], &["recover", "--yes"]);
+    cluster.nodes[0].start(None);
+    cluster.nodes[1].start(Some(&cluster.nodes[0].invite()));
+    cluster.wait_voters(2);
+    cluster.finish();
+    assert_eq!(stored_texts(&cluster.nodes[1], &chat), ["before"]);
 }
 
 #[test]

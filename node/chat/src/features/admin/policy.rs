@@ -47,9 +47,9 @@ impl SetPolicy {
         self.setting.accepts(self.value) && (self.room == 0 || self.setting == Setting::MessageDays)
     }
 
-    /// Whether release 0.1.0 fails to decode the op. Only a faulty node proposes one, but all replicas must agree on
-    /// its outcome: it is refused, and a repetition of its sequence number gets the first outcome.
-    fn is_unknown_to_0_1(&self) -> bool {
+    /// Whether the op has the setting of [`SetCalls`](super::SetCalls). Stored entries refuse it as an unknown op would be,
+    /// so a repetition of its sequence number gets the first outcome.
+    fn has_its_own_op(&self) -> bool {
         self.setting == Setting::Calls
     }
 }
@@ -65,7 +65,7 @@ impl Op for SetPolicy {
     }
 
     fn validate(&self) -> bool {
-        self.is_within_bounds() && !self.is_unknown_to_0_1()
+        self.is_within_bounds() && !self.has_its_own_op()
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
@@ -92,7 +92,7 @@ impl Op for SetPolicy {
     }
 
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
-        Ok(self.is_unknown_to_0_1() || matches!(first, Outcome::Done | Outcome::RoomChanged(_)))
+        Ok(self.has_its_own_op() || matches!(first, Outcome::Done | Outcome::RoomChanged(_)))
     }
 }
 

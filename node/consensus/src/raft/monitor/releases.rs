@@ -51,13 +51,17 @@ impl ReleaseSplit {
 
     /// Whether this node has no majority, and would have one if all running voters had its release.
     pub fn costs_majority(&self) -> bool {
-        let running = self.linked_voters + self.older.voters + self.newer.voters;
-        self.linked_voters < self.needed && running >= self.needed
+        self.linked_voters < self.needed && self.running_voters() >= self.needed
     }
 
-    /// Whether this node is upgraded, and gets its majority only by the upgrade of further servers.
+    /// Whether the right next step is to upgrade another voter, whatever this node's own state. It may need that voter
+    /// for a majority, or for a confirmation of its data.
     pub fn needs_next_upgrade(&self) -> bool {
-        self.costs_majority() && self.newer.names.is_empty()
+        self.older.voters > 0 && self.newer.names.is_empty() && self.running_voters() >= self.needed
+    }
+
+    fn running_voters(&self) -> usize {
+        self.linked_voters + self.older.voters + self.newer.voters
     }
 
     /// Tells an operator who serves the clients, and which servers to upgrade.
@@ -109,10 +113,10 @@ mod tests {
 
     #[test]
     fn rolling_upgrade_may_go_on_only_if_that_leads_to_a_majority() {
-        for members in ["=oo", "=o", "=o-", "==oo", "==ooo"] {
+        for members in ["=oo", "=o", "=o-", "==o", "==oo", "==ooo"] {
             assert!(split(members).needs_next_upgrade(), "{members}");
         }
-        for members in ["==o", "=nn", "=o---", "=l--"] {
+        for members in ["==l", "=nn", "=o---", "=l--"] {
             assert!(!split(members).needs_next_upgrade(), "{members}");
         }
     }

@@ -334,6 +334,15 @@ impl RollbackGuard {
             return None;
         }
         let away = state.members.iter().filter(|(member, voter)| *voter && !self.is_confirmed_by(&state, member.id));
+        let runs_other_release = |id| {
+            let known = self.0.peer_acks.known(id).filter(|_| state.heard_from.contains(&id));
+            known.is_some_and(|known| known.cluster_version != cluster_version())
+        };
+        let advice = if away.clone().any(|(member, _)| runs_other_release(member.id)) {
+            "They can do so once all servers run the same release"
+        } else {
+            "Start them. If one is permanently lost and this is the newest copy, start once with --trust-data"
+        };
         let away: Vec<String> = away.map(|(member, _)| format!("{} ({})", member.name, member.address)).collect();
         if away.is_empty() {
             return self.lacks(&state).then(|| {
@@ -345,8 +354,7 @@ impl RollbackGuard {
         }
         Some(format!(
             "this data directory was moved here, or is a copy. This server does not vote or replicate until these servers confirm \
-             that it is current: {}. Start them. If one is permanently lost and this is the newest copy, start once \
-             with --trust-data",
+             that it is current: {}. {advice}",
             away.join(" and ")
         ))
     }

@@ -111,7 +111,6 @@ fn entries_of_release_0_1_0_keep_their_rules() {
     f.accept(ann, ops::set_role(bobs_room, &[ann], Role::Member));
     f.accept(ann, policy(Setting::Signup, 1));
     assert_eq!(f.write(ann, op(Administer::SetAdmin { user: bob, admin: true })), no(AdminRefusal::NeedsPassword));
-    assert_eq!(f.write(ann, op(RestoreAccess::ResumeAllLogins)), refused(Refusal::Malformed));
 }
 
 #[test]
