@@ -45,10 +45,10 @@ test("storage", async (t) => {
       };
     });
     await type(page, ["too much"]);
-    await page.getByRole("alert").getByText("storage is full").waitFor();
+    await page.locator(".banner").getByText("storage is full").waitFor();
     assert.equal(await page.locator("article", { hasText: "too much" }).count(), 0);
 
-    await page.getByRole("button", { name: "Try again" }).click();
+    await page.locator(".banner").getByRole("button", { name: "Try again" }).click();
     assert.equal(await composer(page).inputValue(), "too much\n");
     await send(page, "less");
     assert.deepEqual(await bob.waitForText("ann", "less"), ["hello", "less"]);

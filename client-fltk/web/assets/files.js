@@ -23,8 +23,8 @@ export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const inMemory = new Map();
 let database;
 
-async function transact(mode, act, name = "files") {
-  database ??= new Promise((resolve, reject) => {
+function openDatabase() {
+  return new Promise((resolve, reject) => {
     const request = indexedDB.open("samira-files");
     request.onupgradeneeded = () => {
       request.result.createObjectStore("files");
@@ -33,7 +33,26 @@ async function transact(mode, act, name = "files") {
     request.onsuccess = () => resolve(request.result);
     request.onerror = () => reject(request.error);
   });
-  const transaction = (await database).transaction(name, mode, { durability: name === "files" ? "strict" : "relaxed" });
+}
+
+/** Runs a transaction, and once more on a new connection if it fails, because iOS closes those of a page in the background. */
+async function transact(mode, act, name = "files") {
+  const used = (database ??= openDatabase());
+  try {
+    return await transactOn(await used, mode, act, name);
+  } catch (error) {
+    if (error?.name === "QuotaExceededError") throw error;
+    // Another transaction may have replaced the connection already.
+    if (database === used) {
+      used.then((connection) => connection.close(), () => {});
+      database = openDatabase();
+    }
+    return transactOn(await database, mode, act, name);
+  }
+}
+
+function transactOn(connection, mode, act, name) {
+  const transaction = connection.transaction(name, mode, { durability: name === "files" ? "strict" : "relaxed" });
   const request = act(transaction.objectStore(name));
   return new Promise((resolve, reject) => {
     transaction.oncomplete = () => resolve(request.result);

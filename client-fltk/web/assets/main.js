@@ -52,6 +52,11 @@
     });
   }
 
+  // Chrome may fire this before the WebAssembly module runs. `src/browser/install_prompt.rs` uses it.
+  window.addEventListener("beforeinstallprompt", function (event) {
+    window.installPrompt = event;
+  });
+
   // Start the worker now, so that it reads the profile while the page loads. If this fails, the WebAssembly module
   // tries again, and can fall back to a dedicated worker.
   var worker;

@@ -28,6 +28,8 @@ pub(crate) struct Session {
     pub(crate) certificate: RwSignal<Certificate>,
     /// Why the engine has stopped, if it has.
     pub(crate) stop: RwSignal<Option<Stop>>,
+    /// The storage failure because of which the engine is in read-only mode, if it is.
+    pub(crate) read_only: RwSignal<Option<Stop>>,
     /// True if the browser has promised not to evict the profile.
     pub(crate) is_persistent: RwSignal<bool>,
     /// True if the login is for a shared computer, and stores nothing.
@@ -55,6 +57,7 @@ pub(crate) fn start(
     let session = Session {
         certificate: RwSignal::new(certificate),
         stop: RwSignal::new(None),
+        read_only: RwSignal::new(None),
         is_persistent: RwSignal::new(false),
         is_shared: RwSignal::new(false),
         wants_reload: RwSignal::new(false),
@@ -116,7 +119,7 @@ impl Session {
         self.requests.write_value().insert(ticket, requester);
     }
 
-    /// Starts the engine again after a stop.
+    /// Starts the engine again after a stop or a storage failure.
     pub(crate) fn restart(self) {
         self.connection().restart();
     }
@@ -140,6 +143,7 @@ impl Session {
             // storage failure as `Update::Stopped`.
             Update::Event(Event::Queued { .. } | Event::Broken(_)) => {}
             Update::Stopped(stop) => self.stop.set(Some(stop)),
+            Update::ReadOnly(failure) => self.read_only.set(failure),
             Update::Persisted(is_persistent) => self.is_persistent.set(is_persistent),
         }
     }

@@ -9,6 +9,7 @@ use crate::browser::alerts::Alerts;
 use crate::browser::certificate;
 use crate::browser::certificate::{Certificate, is_https};
 use crate::browser::install::{self, Installation};
+use crate::browser::install_prompt::InstallPrompt;
 use crate::browser::preferences;
 use crate::browser::window::watch_press;
 use crate::calls::layout::Layout;
@@ -40,8 +41,13 @@ pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts:
     // `pages.css` shows only the first of these banners that is present. The certificate's banner comes first, because
     // it explains the outage that the next one would report.
     // The offer of a language is shown in addition, because the user may be unable to read the others.
-    let banners =
-        vec![certificate(ui, session), connection(ui, session), update(ui, installation), language::offer(ui)];
+    let banners = vec![
+        certificate(ui, session),
+        connection(ui, session),
+        read_only(session),
+        update(ui, installation),
+        language::offer(ui),
+    ];
     let banners = html::aside().attr("aria-label", strings::NOTICES.tr()).attr("aria-live", "polite").child(banners);
     // Choosing what is already open is no navigation, but the user wants to see it.
     let close_overlay_on_navigation = move |click: MouseEvent| {
@@ -161,7 +167,7 @@ fn columns(ui: Ui, session: Session, alerts: Alerts, layout: Layout, is_hidden: 
         .attr("data-pane", move || pane.get().name())
         .attr("data-is-covered", move || layout.overlay.read().is_some())
         .attr("data-ignores-taps", move || layout.ignores_taps.get())
-        .child(block("side", vec![sidebar::view(ui), notification_offer(ui, alerts)]))
+        .child(block("side", vec![sidebar::view(ui), notification_offer(ui, alerts), install_offer(session, alerts)]))
         .child(calls::window::view(ui, layout, Memo::new(move |_| !is_hidden.get()), calls::window::Size::Expandable))
         .child(calls::test_page::view(ui, session, layout))
         .child(html::main().child(content))
@@ -204,6 +210,14 @@ fn connection(ui: Ui, session: Session) -> AnyView {
     show_some(state, move |(text, action, suspects_certificate)| {
         let check = suspects_certificate.then(|| trust_link(strings::CHECK.tr()));
         banner("banner", text, action.map(|label| button(Style::Link, label, act)).into_iter().chain(check).collect())
+    })
+}
+
+/// The banner that says that the storage has failed, and that the engine goes on without it.
+fn read_only(session: Session) -> AnyView {
+    show_some(Memo::new(move |_| session.read_only.get()), move |failure| {
+        let text = if failure == Stop::StorageDamaged { failure.explanation() } else { strings::READ_ONLY };
+        banner("banner", text.tr(), vec![button(Style::Link, strings::TRY_AGAIN.tr(), move || session.restart())])
     })
 }
 
@@ -307,6 +321,19 @@ fn notification_offer(ui: Ui, alerts: Alerts) -> AnyView {
                 true => banner("banner offer", strings::PUSH_INSTALL.tr(), vec![decline]),
                 false => banner("banner offer", strings::NOTIFICATIONS_OFFER.tr(), vec![accept, decline]),
             }
+        },
+    )
+}
+
+/// The banner in the same place that offers to install the app, once notifications are on.
+fn install_offer(session: Session, alerts: Alerts) -> AnyView {
+    let prompt = InstallPrompt::watch();
+    when(
+        move || alerts.notifies() && !session.is_shared.get() && prompt.is_worth_offering(),
+        move || {
+            let accept = button(Style::Link, strings::INSTALL.tr(), move || prompt.show());
+            let decline = icon_button(Icon::Close, strings::DISMISS.tr(), move |_| prompt.decline());
+            banner("banner offer", strings::INSTALL_OFFER.tr(), vec![accept, decline])
         },
     )
 }

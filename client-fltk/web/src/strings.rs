@@ -32,7 +32,14 @@ pub(crate) const SET_UP: Text = text!("Set up");
 pub(crate) const MAY_BE_EVICTED: Text = text!("This browser may delete unsent messages if it runs out of space.");
 pub(crate) const QUEUED_IN_MEMORY: Text =
     text!("Keep this tab open. On a shared computer, unsent messages are lost with it.");
+pub(crate) const READ_ONLY: Text = text!(
+    "This browser's storage is full or has failed, so you cannot send messages. Alarms still work. Free some space and \
+    try again."
+);
 pub(crate) const NOTIFICATIONS_OFFER: Text = text!("Get notified of new messages?");
+pub(crate) const INSTALL_OFFER: Text =
+    text!("Install Samira, or this browser may turn off its notifications, even for alarms.");
+pub(crate) const INSTALL: Text = text!("Install");
 pub(crate) const NOT_NOW: Text = text!("Not now");
 pub(crate) const USE_HERE: Text = text!("Use here");
 pub(crate) const CONTINUE_WITHOUT_SAVING: Text = text!("Continue without saving");
@@ -117,6 +124,8 @@ pub(crate) const MICROPHONE: Text = text!("Microphone");
 pub(crate) const CAMERA: Text = text!("Camera");
 pub(crate) const SPEAKER: Text = text!("Speaker");
 pub(crate) const CALL_CONTINUES: Text = text!("Your call continues.");
+pub(crate) const CALL_IS_SILENCED: Text = text!("Sound is off because of a silent alarm.");
+pub(crate) const TURN_SOUND_ON: Text = text!("Turn sound on");
 pub(crate) const RECORD_AFTER_CALL: Text = text!("You can record a voice message when the call has ended.");
 
 // The test page for calls.

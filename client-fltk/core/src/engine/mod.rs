@@ -204,6 +204,20 @@ impl Engine {
         self.local.identity()
     }
 
+    /// Goes back to the token of the `saved` identity if a node has issued a successor. A driver that cannot save the
+    /// successor calls this in every turn, because using it would invalidate the saved one (docs/wire.md, section 17).
+    pub fn keep_saved_token(&mut self, saved: &Identity) {
+        let current = self.local.identity();
+        if current.token.is_some() && current.token != saved.token {
+            self.local.set_identity(Identity { token: saved.token, ..current.clone() });
+        }
+    }
+
+    /// The model, including changes that are not yet persisted.
+    pub fn model(&self) -> &Model {
+        &self.local.model
+    }
+
     /// Whether the engine needs a connection: it has credentials to log in with, or a lookup is waiting.
     pub(crate) fn wants_connection(&self) -> bool {
         self.login.has_account(self.local.identity()) || self.lookup.is_wanted()

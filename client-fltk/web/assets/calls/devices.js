@@ -4,7 +4,10 @@
 
 const KINDS = { microphone: "audioinput", camera: "videoinput", speaker: "audiooutput" };
 
-/** Fires an event that is named after a role when the user has chosen a device for it, and "opened" when one has started. */
+/**
+ * Fires an event that is named after a role when the user has chosen a device for it, and "opened" when one has started.
+ * "muted" follows `setSpeakerMuted`.
+ */
 export const deviceEvents = new EventTarget();
 
 /** The choices of this page, by role. They also apply where the browser denies storage. */
@@ -75,6 +78,14 @@ export async function switchCamera() {
   if (next) chooseDevice("camera", next.deviceId);
 }
 
+let isSpeakerMuted = false;
+
+/** Mutes or unmutes all streams of `playOnSpeaker`, including later ones. */
+export function setSpeakerMuted(isMuted) {
+  isSpeakerMuted = isMuted;
+  deviceEvents.dispatchEvent(new Event("muted"));
+}
+
 /** Plays a stream on the chosen speaker until `signal` is aborted. Its element is in no view, so no view can interrupt it. */
 export function playOnSpeaker(stream, signal) {
   const audio = new Audio();
@@ -82,12 +93,14 @@ export function playOnSpeaker(stream, signal) {
   const route = () => audio.setSinkId?.(chosenDevice("speaker") ?? "").catch(() => audio.setSinkId("").catch(() => {}));
   const play = () => audio.play().catch(() => {});
   deviceEvents.addEventListener("speaker", route, { signal });
+  deviceEvents.addEventListener("muted", () => (audio.muted = isSpeakerMuted), { signal });
   navigator.mediaDevices?.addEventListener?.("devicechange", route, { signal });
   // A phone pauses the element when another app takes the audio, and may need a gesture to resume it.
   addEventListener("click", play, { signal, capture: true });
   document.addEventListener("visibilitychange", play, { signal });
   signal.addEventListener("abort", () => (audio.srcObject = null));
 
+  audio.muted = isSpeakerMuted;
   audio.srcObject = stream;
   if (chosenDevice("speaker")) route();
   play();

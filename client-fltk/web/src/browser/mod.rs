@@ -7,6 +7,7 @@ pub(crate) mod certificate;
 pub(crate) mod files;
 pub(crate) mod history;
 pub(crate) mod install;
+pub(crate) mod install_prompt;
 pub(crate) mod language;
 pub(crate) mod preferences;
 pub(crate) mod push;

@@ -15,6 +15,7 @@ pub(crate) const SPLASH_TEXTS: &str = "splash-texts";
 pub(crate) const SKIN_TONE: &str = "skin-tone";
 pub(crate) const NOTIFICATIONS: &str = "notifications";
 pub(crate) const NOTIFICATION_STYLE: &str = "notification-style";
+pub(crate) const INSTALL_OFFER: &str = "install-offer";
 pub(crate) const SHARED_COMPUTER: &str = "shared-computer";
 pub(crate) const CERTIFICATE_NOTICE: &str = "certificate-notice";
 pub(crate) const CERTIFICATE_EXPIRY: &str = "certificate-expiry";

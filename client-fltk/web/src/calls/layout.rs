@@ -5,6 +5,7 @@ use std::time::Duration;
 use client_core::app::{App, Page, Screen, Tab};
 use wasm_bindgen_futures::spawn_local;
 
+use super::silence::Silence;
 use crate::focus;
 use crate::leptos::prelude::*;
 use crate::ui::Ui;
@@ -27,6 +28,8 @@ pub(crate) struct Layout {
     pub(crate) overlay: Memo<Option<Overlay>>,
     /// True just after a call, when a tap that was meant for it would press whatever has taken its place.
     pub(crate) ignores_taps: RwSignal<bool>,
+    /// It is kept here, because it outlives the views of the call.
+    pub(super) silence: Silence,
     is_minimized: RwSignal<bool>,
     is_testing: RwSignal<bool>,
 }
@@ -57,7 +60,8 @@ impl Layout {
             (true, true) => (!is_minimized.get()).then_some(Overlay::Call),
             (true, false) => is_testing.get().then_some(Overlay::TestPage),
         });
-        let layout = Self { overlay, ignores_taps: RwSignal::new(false), is_minimized, is_testing };
+        let silence = Silence::new(ui);
+        let layout = Self { overlay, ignores_taps: RwSignal::new(false), silence, is_minimized, is_testing };
 
         // Each call begins large, and takes the devices from the test page.
         widgets::effect(move || if is_in_call.get() { is_testing.set(false) } else { is_minimized.set(false) });

@@ -8,6 +8,7 @@ use client_core::app::{App, Theme};
 use web_sys::KeyboardEvent;
 
 use super::layout::{Layout, Overlay};
+use super::silence::Silence;
 use super::{devices, stage};
 use crate::browser::calls::may_share_screen;
 use crate::leptos::prelude::*;
@@ -71,7 +72,13 @@ fn frame(ui: Ui, layout: Layout, call: Call, size: Size) -> AnyView {
         .attr("tabindex", "-1")
         .attr("data-theme", move || theme.get().name())
         .on(ev::keydown, handle_key)
-        .child(vec![block("call-header", header), device_choice, notices(call), stage.into_any(), controls(ui, call)])
+        .child(vec![
+            block("call-header", header),
+            device_choice,
+            notices(call, layout.silence),
+            stage.into_any(),
+            controls(ui, call),
+        ])
         .into_any()
 }
 
@@ -111,13 +118,17 @@ fn titles(call: Call) -> AnyView {
     block("titles", vec![title.into_any(), block("subtitle", vec![status.into_any(), duration])])
 }
 
-fn notices(call: Call) -> AnyView {
+fn notices(call: Call, silence: Silence) -> AnyView {
     let notices = Memo::new(move |_| call.read().as_ref().map(|call| call.notices.clone()).unwrap_or_default());
     let is_presenting = Memo::new(move |_| call.read().as_ref().is_some_and(|call| call.own.sharing.screen));
     let presenting =
         show(move || is_presenting.get().then(|| paragraph("presenting", strings::YOU_ARE_PRESENTING.tr())));
     let notices = show(move || Vec::from_iter(notices.get().into_iter().map(|notice| paragraph("", notice))));
-    html::div().class("call-notices").attr("role", "status").child(vec![presenting, notices]).into_any()
+    html::div()
+        .class("call-notices")
+        .attr("role", "status")
+        .child(vec![silence.notice(), presenting, notices])
+        .into_any()
 }
 
 fn controls(ui: Ui, call: Call) -> AnyView {

@@ -1,7 +1,7 @@
 //! The worker's loop. It does the I/O of the engine and the dialler, as the desktop client's driver thread does.
 //!
 //! Each turn passes the queued inputs to the engine, commits its changes, and only then sends events to the tabs and
-//! bytes to the node. After a failed commit it sends nothing, and drops the engine.
+//! bytes to the node. After a failed commit it sends nothing, and replaces the engine by one in [`read_only`] mode.
 
 use std::cell::OnceCell;
 use std::collections::HashMap;
@@ -23,7 +23,8 @@ use crate::env::{self, Clock};
 use crate::inbox::{Inbox, Input};
 use crate::net::{self, Socket};
 use crate::protocol::{IN_MEMORY, Stop, ToWorker};
-use crate::store::Store;
+use crate::read_only::{self, Saved};
+use crate::store::{Salvaged, Store};
 use crate::tabs::Tabs;
 use crate::upload::{self, Uploads};
 
@@ -66,15 +67,64 @@ async fn serve(inbox: Rc<Inbox>) {
     loop {
         while tabs.is_empty() {
             inbox.wait(None).await;
-            for input in inbox.take() {
-                // Drop all other inputs, which were meant for an engine that has stopped.
-                if let Input::Attached(port) = input {
-                    tabs.attach(port, &inbox);
-                }
-            }
+            attach_new_tabs(&inbox, &mut tabs);
         }
-        let Err(stop) = Driver::run(&inbox, &mut tabs).await;
+        let Err(stop) = run_engines(&inbox, &mut tabs).await;
         tabs.stop(stop);
+    }
+}
+
+/// Attaches the waiting tabs, and drops all other inputs, which were meant for an engine that has stopped.
+fn attach_new_tabs(inbox: &Rc<Inbox>, tabs: &mut Tabs) {
+    for input in inbox.take() {
+        match input {
+            Input::Attached(port) => tabs.attach(port, inbox),
+            Input::FromTab(tab, ToWorker::Detach) => tabs.detach(tab),
+            // A tab expects an answer to each claim, in order.
+            Input::FromTab(tab, ToWorker::Claim(key)) => tabs.claim(tab, key),
+            _ => {}
+        }
+    }
+}
+
+/// Runs an engine on the profile. If the storage fails, runs one in read-only mode until a tab attaches, as it does for
+/// "Try again" or a reload, and then starts over.
+async fn run_engines(inbox: &Rc<Inbox>, tabs: &mut Tabs) -> Result<!, Stop> {
+    let mut salvaged = None;
+    loop {
+        let failure = match open_store().await {
+            Ok((store, contents)) => {
+                let mut driver = Driver::new(store, contents, inbox, tabs)?;
+                let Err(stop) = driver.run().await else { unreachable!("only read-only mode ends without an error") };
+                salvaged = driver.salvage();
+                stop
+            }
+            Err(stop) => stop,
+        };
+        if !failure.is_storage_failure() {
+            return Err(failure);
+        }
+
+        let (store, mut contents) = Store::open_read_only(DATABASE, salvaged.take()).await.ok_or(failure)?;
+        read_only::drop_queued_writes(&mut contents.model);
+        attach_new_tabs(inbox, tabs);
+        tabs.replace_engine(Some(failure));
+        let mut driver = Driver::new(store, contents, inbox, tabs)?;
+        driver.run().await?;
+        salvaged = driver.salvage();
+
+        // The new tabs have sent nothing to the previous engine, so they are not told of its end.
+        tabs.replace_engine(None);
+        attach_new_tabs(inbox, tabs);
+    }
+}
+
+async fn open_store() -> Result<(Store, Contents), Stop> {
+    let name = Reflect::get(&env::scope(), &"name".into()).ok().and_then(|name| name.as_string());
+    if name.is_some_and(|name| name.starts_with(IN_MEMORY)) {
+        Ok(Store::in_memory(DATABASE).await)
+    } else {
+        Store::open(DATABASE).await
     }
 }
 
@@ -82,6 +132,7 @@ struct Driver<'a> {
     engine: Engine,
     dialler: Dialler,
     store: Store,
+    saved: Saved,
     clock: Clock,
     is_https: bool,
     sockets: HashMap<Id, Socket>,
@@ -94,13 +145,8 @@ struct Driver<'a> {
 }
 
 impl<'a> Driver<'a> {
-    async fn run(inbox: &'a Rc<Inbox>, tabs: &'a mut Tabs) -> Result<!, Stop> {
-        let name = Reflect::get(&env::scope(), &"name".into()).ok().and_then(|name| name.as_string());
-        let (store, Contents { identity, addresses, model }) = if name.is_some_and(|name| name.starts_with(IN_MEMORY)) {
-            Store::in_memory(DATABASE).await
-        } else {
-            Store::open(DATABASE).await?
-        };
+    fn new(store: Store, contents: Contents, inbox: &'a Rc<Inbox>, tabs: &'a mut Tabs) -> Result<Self, Stop> {
+        let Contents { identity, addresses, model } = contents;
         let Origin { is_https, address } = env::scope().location().origin().parse().map_err(|_| Stop::NoWorker)?;
         let options = Options {
             codec: Codec::Samira2,
@@ -115,15 +161,26 @@ impl<'a> Driver<'a> {
         let dialler = Dialler::new(LinkPin::Same, "");
         let sockets = HashMap::new();
         let uploads = Uploads::new(&engine, matches!(store, Store::IndexedDb(_)));
-        let mut driver =
-            Self { engine, dialler, store, clock, is_https, sockets, uploads, alive: Rc::new(()), inbox, tabs };
-        loop {
-            driver.turn().await?;
-            let deadline = Millis::earlier(driver.engine.deadline(), driver.dialler.poll_timeout(&driver.engine));
-            let now = driver.clock.now().monotonic;
+        let saved = Saved::of(&engine);
+        Ok(Self { engine, dialler, store, saved, clock, is_https, sockets, uploads, alive: Rc::new(()), inbox, tabs })
+    }
+
+    /// Runs the engine until it stops, or until a tab wants to attach in read-only mode.
+    async fn run(&mut self) -> Result<(), Stop> {
+        while !(self.store.is_read_only() && self.inbox.has_new_tab()) {
+            self.turn().await?;
+            let deadline = Millis::earlier(self.engine.deadline(), self.dialler.poll_timeout(&self.engine));
+            let now = self.clock.now().monotonic;
             // Wait one extra millisecond, so that the deadline has certainly passed when the timer fires.
-            inbox.wait(deadline.map(|at| u32::try_from(at.since(now) + 1).unwrap_or(u32::MAX >> 1))).await;
+            self.inbox.wait(deadline.map(|at| u32::try_from(at.since(now) + 1).unwrap_or(u32::MAX >> 1))).await;
         }
+        Ok(())
+    }
+
+    /// Ends the engine, and returns what read-only mode needs of it; `None` on a shared computer.
+    fn salvage(self) -> Option<Salvaged> {
+        let epoch = self.store.epoch()?;
+        Some(Salvaged { epoch, contents: self.saved.salvage(&self.engine) })
     }
 
     /// Does everything that is possible without waiting for the network or a tab.
@@ -169,6 +226,8 @@ impl<'a> Driver<'a> {
 
     fn handle_message(&mut self, tab: u32, message: ToWorker) {
         match message {
+            // The tab has sent this before it learnt of the failure, and has answered it itself by now.
+            ToWorker::Command(_, command) if self.store.is_read_only() && !read_only::allows(&command) => {}
             ToWorker::Command(ticket, command) => {
                 if let Some((ticket, command)) = self.tabs.translate(tab, ticket, command) {
                     self.command(ticket, command);
@@ -222,11 +281,17 @@ impl<'a> Driver<'a> {
     /// Commits, hands out the events, and sends the bytes, in this order.
     async fn finish(&mut self) -> Result<(), Stop> {
         self.engine.read_pages(&self.store).await?;
+        if self.store.is_read_only() {
+            self.engine.keep_saved_token(&self.saved.identity);
+        }
         let batch = self.engine.poll_batch(self.clock.now());
         if matches!(self.store, Store::IndexedDb(_)) {
             crate::upload::evict_previews(batch.deltas);
         }
         self.store.persist(batch).await?;
+        if !self.store.is_read_only() {
+            self.saved = Saved::of(&self.engine);
+        }
         let Output { events, bytes } = self.engine.persisted(self.clock.now());
         self.uploads.follow(&self.engine, self.inbox);
         events.into_iter().for_each(|event| self.tabs.forward(event));

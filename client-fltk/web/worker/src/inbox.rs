@@ -57,6 +57,11 @@ impl Inbox {
         self.inputs.take()
     }
 
+    /// Whether a tab is waiting to be attached.
+    pub(crate) fn has_new_tab(&self) -> bool {
+        self.inputs.borrow().iter().any(|input| matches!(input, Input::Attached(_)))
+    }
+
     /// Waits until an input arrives or `timeout_ms` has passed. Spurious wake-ups are possible.
     pub(crate) async fn wait(self: &Rc<Self>, timeout_ms: Option<u32>) {
         let this = Rc::clone(self);

@@ -10,6 +10,7 @@
 //! * `driver`: the worker's loop, which does the I/O of the engine and the dialler, and commits before it sends.
 //! * `tabs`: the tabs that share one engine.
 //! * `store`: IndexedDB, with the fencing between engines.
+//! * `read_only`: what the engine still does after the storage has failed.
 //! * `upload`: sends the bytes of attachments.
 //! * `net`, `inbox`, `env`: WebSockets and probes, the queue of inputs, and time and randomness.
 
@@ -19,6 +20,7 @@ mod inbox;
 mod net;
 mod page;
 mod protocol;
+mod read_only;
 mod store;
 #[cfg(feature = "store-suite")]
 mod store_suite;

@@ -1,7 +1,7 @@
 //! The tab's side of the connection to the worker.
 
 use std::cell::RefCell;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::mem;
 use std::rc::{Rc, Weak};
 
@@ -16,6 +16,7 @@ use wasm_bindgen_futures::{JsFuture, spawn_local};
 use web_sys::{EventTarget, MessageChannel, MessagePort, SharedWorker, Window, Worker, WorkerOptions, WorkerType};
 
 use crate::protocol::{self, IN_MEMORY, Stop, ToPage, ToWorker};
+use crate::read_only;
 
 /// Interval between heartbeats, which are the only way for a tab to detect that its worker has died.
 const PING_MS: u32 = 2_000;
@@ -39,6 +40,9 @@ pub enum Update {
     Event(Event),
     /// The engine has stopped. Commands that were not stored have failed with [`Failure::Busy`], as later ones will.
     Stopped(Stop),
+    /// The storage failure because of which the engine is in read-only mode; `None` when that has ended. Commands that
+    /// need the storage fail with [`Failure::Busy`], except for those of alarms.
+    ReadOnly(Option<Stop>),
     /// Whether the browser has promised not to evict the profile. Without that, unsent messages are at risk.
     Persisted(bool),
 }
@@ -65,9 +69,11 @@ struct State {
     /// The worker that `main.js` started early, which is used for the first connection.
     started: Option<SharedWorker>,
     stop: Option<Stop>,
+    /// The storage failure because of which the engine is in read-only mode.
+    read_only: Option<Stop>,
     last_ticket: u64,
-    /// Commands that are neither answered nor in the outbox.
-    pending: BTreeSet<Ticket>,
+    /// Commands that are neither answered nor in the outbox. An urgent one is kept, in case that it cannot be stored.
+    pending: BTreeMap<Ticket, Option<Command>>,
     /// Commands that are in the outbox, and not answered yet.
     queued: BTreeSet<Ticket>,
     /// Whether the next login is for a shared computer.
@@ -135,12 +141,13 @@ impl Connection {
         let state = &mut *self.0.state.borrow_mut();
         state.last_ticket += 1;
         let ticket = Ticket(state.last_ticket);
+        let is_allowed = state.read_only.is_none() || read_only::allows(&command);
         match &state.channel {
-            Some(channel) if state.pending.len() < COMMANDS_MAX => {
-                state.pending.insert(ticket);
+            Some(channel) if is_allowed && state.pending.len() < COMMANDS_MAX => {
+                state.pending.insert(ticket, read_only::is_urgent(&command).then(|| command.clone()));
                 protocol::post(&channel.port, &ToWorker::Command(ticket, command));
             }
-            Some(_) | None => self.fail(ticket, state.stop),
+            Some(_) | None => self.fail(ticket, state.stop.or(state.read_only)),
         }
         ticket
     }
@@ -169,7 +176,8 @@ impl Connection {
         state.channel.as_ref().filter(|_| state.in_memory).map(|channel| channel.port.clone())
     }
 
-    /// Starts the engine again after [`Update::Stopped`]. Any other engine on the same profile is stopped as a result.
+    /// Starts the engine again after [`Update::Stopped`] or [`Update::ReadOnly`]. Any other engine on the same profile is
+    /// stopped as a result.
     pub fn restart(&self) {
         {
             let state = &mut *self.0.state.borrow_mut();
@@ -220,12 +228,35 @@ impl Connection {
         let state = &mut *self.0.state.borrow_mut();
         state.channel = None;
         state.is_switching = false;
-        // The next worker will send these writes from the outbox, but cannot answer them because it does not know their
+        self.fail_unanswered(state, state.stop);
+        if state.read_only.take().is_some() {
+            self.emit(Update::ReadOnly(None));
+        }
+    }
+
+    /// Answers the commands that an engine has left behind. `stop` is the reason for its end, if that is known.
+    fn fail_unanswered(&self, state: &mut State, stop: Option<Stop>) {
+        // The next engine will send these writes from the outbox, but cannot answer them because it does not know their
         // tickets.
         for ticket in mem::take(&mut state.queued) {
             self.emit(Update::Event(Event::Answer { ticket, outcome: Err(Failure::Unknown) }));
         }
-        mem::take(&mut state.pending).into_iter().for_each(|ticket| self.fail(ticket, state.stop));
+        mem::take(&mut state.pending).into_keys().for_each(|ticket| self.fail(ticket, stop));
+    }
+
+    /// Passes the urgent commands on to the next engine, so that a call for help survives the commit that has failed.
+    fn handle_replaced(&self, read_only: Option<Stop>) {
+        let state = &mut *self.0.state.borrow_mut();
+        let urgent = BTreeMap::from_iter(state.pending.extract_if(.., |_, kept| kept.is_some()));
+        self.fail_unanswered(state, read_only);
+        for (&ticket, kept) in &urgent {
+            if let (Some(channel), Some(command)) = (&state.channel, kept) {
+                protocol::post(&channel.port, &ToWorker::Command(ticket, command.clone()));
+            }
+        }
+        state.pending = urgent;
+        state.read_only = read_only;
+        self.emit(Update::ReadOnly(read_only));
     }
 
     fn stop(&self, stop: Stop) {
@@ -295,6 +326,7 @@ impl Connection {
                 let claim = self.0.state.borrow_mut().channel.as_mut().and_then(|channel| channel.claims.pop_front());
                 claim.into_iter().for_each(|claim| _ = claim.send(is_first));
             }
+            ToPage::Replaced { read_only } => self.handle_replaced(read_only),
             ToPage::Stopped(stop) => self.stop(stop),
         }
     }

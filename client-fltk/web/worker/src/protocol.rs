@@ -34,6 +34,11 @@ pub enum Stop {
 }
 
 impl Stop {
+    /// Whether the engine may go on in read-only mode.
+    pub(crate) fn is_storage_failure(self) -> bool {
+        matches!(self, Self::StorageDenied | Self::StorageFull | Self::StorageDamaged)
+    }
+
     /// What has happened, and what the user can do.
     pub fn explanation(self) -> Text {
         match self {
@@ -81,6 +86,11 @@ pub(crate) enum ToPage {
     Event(Event),
     Pong,
     Claimed(bool),
+    /// The engine is replaced by another, which answers none of its commands, and sends a whole model.
+    Replaced {
+        /// The failure because of which the new engine is in read-only mode; `None` if it tries the storage again.
+        read_only: Option<Stop>,
+    },
     /// The engine has stopped. This is the last message on this port.
     Stopped(Stop),
 }

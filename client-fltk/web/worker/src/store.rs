@@ -7,10 +7,14 @@
 //! `format` says which [`migration`]s the rows need, and prevents an older build from using those of a newer build. It
 //! also covers the database `samira-files` and `localStorage`. IndexedDB's own version is not used for this, because an
 //! upgrade waits for every other connection, including that of a frozen tab.
+//!
+//! iOS closes the connections of a page in the background, so a transaction that fails is repeated on a new connection.
 
+use std::cell::{Cell, RefCell};
+use std::cmp::Reverse;
 use std::ops::Range;
 
-use client_core::model::Message;
+use client_core::model::{Delta, Message};
 use client_core::store::kv::{self, Damaged};
 use client_core::store::migration::{self, FORMATS, Formats, Unsupported};
 use client_core::store::{Batch, Contents, MemoryStore, Storage};
@@ -29,11 +33,25 @@ const FORMAT: &str = "format";
 pub(crate) enum Store {
     IndexedDb(IndexedDb),
     Memory(MemoryStore),
+    /// A profile that can no longer be written, and perhaps not read. Changes go to `unsaved`, and no error of IndexedDB
+    /// is reported.
+    ReadOnly {
+        profile: IndexedDb,
+        unsaved: MemoryStore,
+    },
+}
+
+/// The profile as an engine had it in memory when it stopped.
+pub(crate) struct Salvaged {
+    pub(crate) epoch: u32,
+    pub(crate) contents: Contents,
 }
 
 /// Open profile, which belongs to this engine until another one opens it.
 pub(crate) struct IndexedDb {
-    database: Database,
+    name: String,
+    /// The connection; `None` until the next transaction opens one.
+    database: RefCell<Option<Database>>,
     epoch: u32,
 }
 
@@ -69,9 +87,10 @@ impl Store {
     /// Like [`Store::open`], for a build with these formats.
     pub(crate) async fn open_with(name: &str, formats: Formats) -> Result<(Self, Contents), Stop> {
         // Dropping this closes the connection, also if the profile is refused.
-        let mut profile = IndexedDb { database: open_database(name).await?, epoch: 0 };
+        let mut profile = IndexedDb::new(name);
+        let database = profile.connect().await?;
         // No fsync is needed: after a power loss no other engine is left, and the next commit makes the format durable.
-        let rows = Rows::begin_with(&profile.database, TransactionMode::Readwrite, TransactionDurability::Relaxed)?;
+        let rows = Rows::begin_with(&database, TransactionMode::Readwrite, TransactionDurability::Relaxed)?;
         let pending = formats.pending(rows.number(FORMAT).await?)?;
         migration::apply(pending, &rows).await?;
         let epoch = rows.number(EPOCH).await?.wrapping_add(1);
@@ -81,6 +100,17 @@ impl Store {
         rows.commit().await?;
         profile.epoch = epoch;
         Ok((Self::IndexedDb(profile), contents))
+    }
+
+    /// Opens the database `name` without writing to it. If it cannot be read, the `salvaged` contents take its place.
+    /// Returns `None` if there is no token, without which an engine could not log in.
+    pub(crate) async fn open_read_only(name: &str, salvaged: Option<Salvaged>) -> Option<(Self, Contents)> {
+        let mut profile = IndexedDb::new(name);
+        let stored = profile.read_unchanged().await.ok();
+        // Keep the previous epoch, so that an engine that has taken over meanwhile is noticed.
+        profile.epoch = salvaged.as_ref().or(stored.as_ref())?.epoch;
+        let found = [stored, salvaged].into_iter().flatten().find(|it| it.contents.identity.token.is_some())?;
+        Some((Self::ReadOnly { profile, unsaved: MemoryStore::default() }, found.contents))
     }
 
     /// Creates a store in memory. It starts with the addresses in the database `name`, so that a login can fail over.
@@ -99,9 +129,25 @@ impl Store {
     /// wrote nothing has not checked the epoch.
     pub(crate) async fn check_epoch(&self) -> Result<(), Stop> {
         match self {
-            Self::IndexedDb(profile) => profile.begin(TransactionMode::Readonly).await.map(drop),
+            Self::IndexedDb(profile) => profile.check_epoch().await,
             Self::Memory(_) => Ok(()),
+            Self::ReadOnly { profile, .. } => match profile.check_epoch().await {
+                Err(Stop::OpenElsewhere) => Err(Stop::OpenElsewhere),
+                Ok(()) | Err(_) => Ok(()),
+            },
         }
+    }
+
+    /// The epoch of this engine; `None` if it has no profile.
+    pub(crate) fn epoch(&self) -> Option<u32> {
+        match self {
+            Self::IndexedDb(profile) | Self::ReadOnly { profile, .. } => Some(profile.epoch),
+            Self::Memory(_) => None,
+        }
+    }
+
+    pub(crate) fn is_read_only(&self) -> bool {
+        matches!(self, Self::ReadOnly { .. })
     }
 }
 
@@ -118,31 +164,109 @@ impl Storage for Store {
     async fn persist(&mut self, batch: Batch<'_>) -> Result<(), Stop> {
         match self {
             Self::IndexedDb(profile) => profile.persist(batch).await,
-            Self::Memory(store) => Ok(store.persist(batch).await?),
+            Self::Memory(store) | Self::ReadOnly { unsaved: store, .. } => Ok(store.persist(batch).await?),
         }
     }
 
     async fn read_page(&self, conversation: u64, before: u64, limit: usize) -> Result<Vec<Message>, Stop> {
         match self {
-            Self::IndexedDb(profile) => {
-                kv::read_page(&profile.begin(TransactionMode::Readonly).await?, conversation, before, limit).await
-            }
+            Self::IndexedDb(profile) => profile.read_page(conversation, before, limit).await,
             Self::Memory(store) => Ok(store.read_page(conversation, before, limit).await?),
+            Self::ReadOnly { profile, unsaved } => {
+                let mut page = unsaved.read_page(conversation, before, limit).await?;
+                for stored in profile.read_page(conversation, before, limit).await.unwrap_or_default() {
+                    if let Err(at) = page.binary_search_by_key(&Reverse(stored.number), |it| Reverse(it.number)) {
+                        page.insert(at, stored);
+                    }
+                }
+                page.truncate(limit);
+                Ok(page)
+            }
         }
     }
 }
 
 impl IndexedDb {
-    async fn begin(&self, mode: TransactionMode) -> Result<Rows<'_>, Stop> {
-        let rows = Rows::begin(&self.database, mode)?;
-        if rows.number(EPOCH).await? == self.epoch { Ok(rows) } else { Err(Stop::OpenElsewhere) }
+    fn new(name: &str) -> Self {
+        Self { name: name.to_owned(), database: RefCell::new(None), epoch: 0 }
+    }
+
+    /// Returns the connection, and opens one if there is none.
+    async fn connect(&self) -> Result<Database, Stop> {
+        let open = self.database.borrow().clone();
+        let database = match open {
+            Some(database) => database,
+            None => open_database(&self.name).await?,
+        };
+        self.database.replace(Some(database.clone()));
+        Ok(database)
+    }
+
+    fn disconnect(&self) {
+        if let Some(database) = self.database.take() {
+            database.close();
+        }
+    }
+
+    /// Runs `work` in a transaction that has checked the epoch. If that fails, it is repeated once on a new connection.
+    async fn transact<T>(
+        &self,
+        mode: TransactionMode,
+        work: impl AsyncFn(Rows<'_>) -> Result<T, Stop>,
+    ) -> Result<T, Stop> {
+        let attempt = async || {
+            let database = self.connect().await.map_err(|_| Stop::StorageFull)?;
+            let rows = Rows::begin(&database, mode)?;
+            match rows.number(EPOCH).await? {
+                epoch if epoch == self.epoch => work(rows).await,
+                // The browser has deleted the database, which is why it closed the connection.
+                0 => Err(Stop::StorageFull),
+                _ => Err(Stop::OpenElsewhere),
+            }
+        };
+        match attempt().await {
+            Err(Stop::StorageFull) => {
+                self.disconnect();
+                attempt().await
+            }
+            result => result,
+        }
+    }
+
+    async fn check_epoch(&self) -> Result<(), Stop> {
+        self.transact(TransactionMode::Readonly, async |_| Ok(())).await
+    }
+
+    async fn read_page(&self, conversation: u64, before: u64, limit: usize) -> Result<Vec<Message>, Stop> {
+        self.transact(TransactionMode::Readonly, async |rows| kv::read_page(&rows, conversation, before, limit).await)
+            .await
+    }
+
+    /// Reads the profile without taking it over. Fails if its rows need a migration.
+    async fn read_unchanged(&self) -> Result<Salvaged, Stop> {
+        let database = self.connect().await?;
+        let rows = Rows::begin(&database, TransactionMode::Readonly)?;
+        if rows.number(FORMAT).await? != FORMATS.current() {
+            return Err(Stop::Outdated);
+        }
+        Ok(Salvaged { epoch: rows.number(EPOCH).await?, contents: kv::load(&rows).await? })
     }
 
     async fn persist(&self, batch: Batch<'_>) -> Result<(), Stop> {
+        // A commit that has lost its connection may have succeeded. Writing the same rows again is harmless, but orphaning
+        // a history moves whatever it finds.
+        let is_idempotent = !batch.deltas.iter().any(|delta| matches!(delta, Delta::OrphanHistory));
         for part in kv::parts(batch) {
-            let rows = self.begin(TransactionMode::Readwrite).await?;
-            part.write(&rows).await?;
-            rows.commit().await?;
+            let may_have_committed = Cell::new(false);
+            let write = async |rows: Rows<'_>| {
+                if may_have_committed.get() && !is_idempotent {
+                    return Err(Stop::StorageFull);
+                }
+                part.write(&rows).await?;
+                may_have_committed.set(true);
+                rows.commit().await
+            };
+            self.transact(TransactionMode::Readwrite, write).await?;
         }
         Ok(())
     }
@@ -150,7 +274,7 @@ impl IndexedDb {
 
 impl Drop for IndexedDb {
     fn drop(&mut self) {
-        self.database.clone().close();
+        self.disconnect();
     }
 }
 

@@ -179,6 +179,14 @@ impl Tabs {
         }
     }
 
+    /// Tells all tabs that another engine takes over, which is in read-only mode if a storage failure is given.
+    pub(crate) fn replace_engine(&mut self, read_only: Option<Stop>) {
+        for tab in &mut self.tabs {
+            tab.post(&ToPage::Replaced { read_only });
+            tab.feed = Feed::Model;
+        }
+    }
+
     /// Tells all tabs that the engine has stopped, and detaches them.
     pub(crate) fn stop(&mut self, stop: Stop) {
         self.tabs.drain(..).for_each(|mut tab| tab.post(&ToPage::Stopped(stop)));
