@@ -112,7 +112,10 @@ test("a user's session", async (t) => {
       await navigator.serviceWorker.ready;
       globalThis.alerts = [];
       ServiceWorkerRegistration.prototype.showNotification = async (title, { body }) => alerts.push(`${title}: ${body}`);
-      AudioScheduledSourceNode.prototype.start = () => (globalThis.hasSounded = true);
+      OscillatorNode.prototype.start = function (...args) {
+        globalThis.hasSounded = true;
+        AudioScheduledSourceNode.prototype.start.apply(this, args);
+      };
       // Playwright makes every page believe that it has focus.
       document.hasFocus = () => false;
       dispatchEvent(new Event("blur"));

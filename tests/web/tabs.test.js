@@ -17,7 +17,11 @@ test("three tabs", async (t) => {
   const alerts = [];
   await browser.context.exposeFunction("record", (alert) => alerts.push(alert));
   await browser.context.addInitScript(() => {
-    globalThis.AudioContext = new Proxy(AudioContext, { construct: (Real) => (record("chime"), new Real()) });
+    // Of the chime's two notes, only the first is below 700 Hz.
+    OscillatorNode.prototype.start = function (...args) {
+      if (this.frequency.value < 700) record("chime");
+      AudioScheduledSourceNode.prototype.start.apply(this, args);
+    };
     if (isSecureContext) ServiceWorkerRegistration.prototype.showNotification = (_, { body }) => record(body);
   });
   const tabs = [await browser.open(cluster.url)];

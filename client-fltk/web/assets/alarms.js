@@ -1,5 +1,7 @@
 // The sound of an alarm, and what keeps its banner within reach. `src/alarms.rs` and `src/browser/alarms.rs` call it.
 
+import { useAudio } from "./audio.js";
+
 /** Name of the Web Lock that the one tab holds which plays the sound. */
 const SOUND_LOCK = "alarm-sound";
 
@@ -28,24 +30,18 @@ export async function isAudible() {
 }
 
 // A browser suspends the audio of a tab that was never used, and a phone does so during a call. A tab therefore asks for
-// the lock only while its audio is running, and tries to resume it at each click or key.
+// the lock only while its audio is running.
 function sound(signal) {
-  const audio = new AudioContext();
+  const audio = useAudio(signal);
   let attempt;
   const followState = () => {
     attempt?.abort();
     attempt = new AbortController();
     if (audio.state === "running" && !signal.aborted) playAlone(audio, attempt.signal);
   };
-  const resume = () => audio.resume().catch(() => {});
   audio.addEventListener("statechange", followState, { signal });
-  for (const type of ["click", "keydown"]) addEventListener(type, resume, { signal, capture: true });
-  signal.addEventListener("abort", () => {
-    attempt.abort();
-    audio.close();
-  });
+  signal.addEventListener("abort", () => attempt.abort());
   followState();
-  resume();
 }
 
 /** Plays once no other tab does. Over plain HTTP there are no locks, and two sounds are better than none. */
@@ -66,6 +62,7 @@ async function play(audio, signal) {
   isPlaying = true;
   await new Promise((resolve) => signal.addEventListener("abort", resolve));
   source.stop();
+  source.disconnect();
   isPlaying = false;
 }
 

@@ -44,6 +44,9 @@ const DEFAULT_BODY = "New message";
 /** Milliseconds for which a phone alternately vibrates and pauses for an alarm. */
 const ALARM_VIBRATION_MS = [600, 200, 600, 200, 600, 200, 600];
 
+/** Safari shows a notification beside the one with the same tag, which it should replace. `alerts.rs` has the same check. */
+const IGNORES_TAGS = navigator.userAgent.includes("AppleWebKit") && !navigator.userAgent.includes("Chrome/");
+
 /** Results of `readCached` by URL. Each load of the page replaces them, and they are lost when this service worker stops. */
 const preloaded = new Map();
 
@@ -186,6 +189,11 @@ async function announce(data) {
     Object.assign(options, { requireInteraction: true, renotify: true });
     // A silent notification with a vibration is an error.
     if (!silent) options.vibrate = ALARM_VIBRATION_MS;
+  }
+  if (IGNORES_TAGS && tag) {
+    for (const replaced of shown.filter((it) => it.tag === tag)) replaced.close();
+    // Safari ignores `renotify` too.
+    if (!options.renotify) options.silent = true;
   }
   await self.registration.showNotification(title, options);
   // Only the page knows the number of unread messages, so set the badge to the number of conversations with a

@@ -50,6 +50,7 @@ use crate::leptos::prelude::*;
 pub async fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker>) {
     // Log the message of a panic, which the browser would otherwise report only as "unreachable".
     std::panic::set_hook(Box::new(|panic| web_sys::console::error_1(&panic.to_string().into())));
+    browser::audio::start();
     let languages = browser::language::install().await;
     let certificate = browser::certificate::at_start().await;
     document().get_element_by_id("splash").inspect(|splash| splash.remove());

@@ -1,5 +1,6 @@
 // The sounds of calls. They are synthesised, so they add nothing to the download. `src/browser/calls.rs` plays them.
 
+import { useAudio } from "../audio.js";
 import { chosenDevice, playOnSpeaker } from "./devices.js";
 
 /** A note that sounds like a struck wooden bar. `seconds` is the time since its start. */
@@ -47,8 +48,8 @@ function synthesise({ seconds, instrument, notes }) {
 /** One playback of a sound. It uses no timer, because browsers delay those of a hidden tab. */
 export class Tone {
   #name;
-  #audio = window.AudioContext && new AudioContext();
   #stopping = new AbortController();
+  #audio = useAudio(this.#stopping.signal);
 
   /** `name` is a key of `SOUNDS`. */
   constructor(name) {
@@ -61,10 +62,10 @@ export class Tone {
     const { signal } = this.#stopping;
     if (!audio || signal.aborted) return Promise.resolve(false);
     return new Promise((resolve) => {
-      const resume = () => audio.resume().then(() => resolve(audio.state === "running"), () => {});
-      for (const type of ["click", "keydown"]) addEventListener(type, resume, { signal, capture: true });
+      const resolveIfRunning = () => audio.state === "running" && resolve(true);
+      audio.addEventListener("statechange", resolveIfRunning, { signal });
       signal.addEventListener("abort", () => resolve(false));
-      resume();
+      resolveIfRunning();
     });
   }
 
@@ -82,11 +83,13 @@ export class Tone {
     }
     source.onended = () => this.stop();
     source.start();
+    signal.addEventListener("abort", () => {
+      source.stop();
+      source.disconnect();
+    });
   }
 
   stop() {
-    if (this.#stopping.signal.aborted) return;
     this.#stopping.abort();
-    this.#audio?.close();
   }
 }

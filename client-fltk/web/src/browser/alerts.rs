@@ -9,9 +9,7 @@ use client_core::app::{self, Cmd, Destination};
 use js_sys::{Array, Object, Reflect};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
-use web_sys::{
-    AudioContext, MessageEvent, Notification, NotificationOptions, NotificationPermission, ServiceWorkerRegistration,
-};
+use web_sys::{MessageEvent, Notification, NotificationOptions, NotificationPermission, ServiceWorkerRegistration};
 use web_worker::Connection;
 
 use super::install::{needs_installation, service_workers};
@@ -19,6 +17,12 @@ use super::{asset_url, has, listen, preferences};
 use crate::leptos::prelude::*;
 use crate::ui::Ui;
 use crate::widgets;
+
+#[wasm_bindgen(raw_module = "./chime.js")]
+extern "C" {
+    #[wasm_bindgen(catch)]
+    fn chime() -> Result<(), JsValue>;
+}
 
 /// Delay between a message and its alert. A burst of messages then causes only one alert, and a message that is read
 /// immediately in another tab causes none.
@@ -224,6 +228,9 @@ pub(super) async fn show(ui: Ui, conversation: u64, title: &str, options: &Notif
     if let Some(icon) = asset_url("apple-touch-icon") {
         options.set_icon(&icon);
     }
+    if ignores_tags() {
+        _ = withdraw(&options.get_tag().unwrap_or_default()).await;
+    }
     // Prefer the service worker, because phones show notifications in no other way. There is none if the certificate is
     // not trusted.
     if let Some(registration) = registration().await {
@@ -238,19 +245,10 @@ pub(super) async fn show(ui: Ui, conversation: u64, title: &str, options: &Notif
     Ok(())
 }
 
-/// Plays two short rising notes. Browsers stay silent until the user has interacted with the page.
-fn chime() -> Result<(), JsValue> {
-    let audio = AudioContext::new()?;
-    for (hertz, delay_s) in [(659.3, 0.0), (987.8, 0.09)] {
-        let tone = audio.create_oscillator()?;
-        let volume = audio.create_gain()?;
-        let start_s = audio.current_time() + delay_s;
-        tone.frequency().set_value(hertz);
-        volume.gain().set_value_at_time(0.12, start_s)?.exponential_ramp_to_value_at_time(0.001, start_s + 0.3)?;
-        tone.connect_with_audio_node(&volume)?.connect_with_audio_node(&audio.destination())?;
-        tone.start_with_when(start_s)?;
-    }
-    // Close the audio context afterwards, because an open one keeps the audio device awake.
-    set_timeout(move || _ = audio.close(), Duration::from_secs(1));
-    Ok(())
+/// Whether this is Safari, which shows a notification beside the one with the same tag. No feature test reveals that.
+///
+/// Other browsers must replace the notification themselves, or they would alert again. `sw.js` has the same check.
+fn ignores_tags() -> bool {
+    let agent = window().navigator().user_agent().unwrap_or_default();
+    agent.contains("AppleWebKit") && !agent.contains("Chrome/")
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod alarms;
 pub(crate) mod alerts;
+pub(crate) mod audio;
 pub(crate) mod calls;
 pub(crate) mod certificate;
 pub(crate) mod files;
