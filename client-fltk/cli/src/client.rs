@@ -22,8 +22,9 @@ use crate::CliError;
 use crate::output::CHAT;
 use crate::output::warn;
 use crate::password;
+use crate::room_names::RoomNames;
 use crate::show::{date_and_time, title};
-use crate::who::{Who, own_room, room_hint};
+use crate::who::{Who, room_hint};
 
 /// Time to wait for a server when the profile holds what was asked for.
 const OFFLINE_FALLBACK_TIMEOUT: Duration = Duration::from_secs(3);
@@ -46,6 +47,7 @@ const BUSY_TIMEOUTS_MAX: u32 = 12;
 pub(crate) struct Client {
     backend: Backend,
     pub(crate) model: Model,
+    pub(crate) room_names: RoomNames,
     answers: HashMap<Ticket, Result<Answer, Failure>>,
     /// Outbox keys of this program's writes. Other programs may write to the same outbox.
     keys: HashMap<Ticket, u64>,
@@ -71,13 +73,13 @@ impl Client {
                         return Err(CliError::Refused("timed out reading the profile".to_owned()));
                     };
                     warn_of_unsent_alarms(&model);
-                    return Ok(Self::with(Backend::Own(driver), *model, timeout));
+                    return Ok(Self::with(Backend::Own(driver), *model, &settings, timeout));
                 }
                 Err(StartError::Profile(ProfileError::InUse(directory))) => directory,
                 Err(error) => return Err(error_of_start(&error)),
             };
             if let Some((attached, model)) = Attached::connect(&directory, timeout.saturating_sub(begun.elapsed())) {
-                return Ok(Self::with(Backend::Attached(attached), model, timeout));
+                return Ok(Self::with(Backend::Attached(attached), model, &settings, timeout));
             }
             let error = ProfileError::InUse(directory);
             if begun.elapsed() >= timeout {
@@ -101,9 +103,10 @@ impl Client {
         }
     }
 
-    fn with(backend: Backend, model: Model, timeout: Duration) -> Self {
+    fn with(backend: Backend, model: Model, settings: &Settings, timeout: Duration) -> Self {
         Self {
             backend,
+            room_names: RoomNames::open(settings.directory.as_deref(), &model),
             model,
             answers: HashMap::new(),
             keys: HashMap::new(),
@@ -129,9 +132,13 @@ impl Client {
     /// Applies an event, and returns the changes in it.
     pub(crate) fn fold(&mut self, event: Event) -> Result<Vec<Delta>, CliError> {
         match event {
-            Event::Model(model) => self.model = *model,
+            Event::Model(model) => {
+                self.model = *model;
+                self.room_names.handle_change(&self.model);
+            }
             Event::Changed(deltas) => {
                 self.model.apply_all(&deltas);
+                self.room_names.handle_change(&self.model);
                 if deltas.contains(&Delta::OrphanHistory) && self.model.orphaned().next().is_some() {
                     warn(format!(
                         "the servers were restored from an older state, or have split into two clusters. `{CHAT} \
@@ -527,7 +534,7 @@ impl Client {
     pub(crate) fn target(&self, who: &str) -> Result<Target, CliError> {
         Ok(match Who::parse(who)? {
             Who::Conversation(id) => Target::Conversation(id),
-            Who::Room(name) => Target::Conversation(own_room(&self.model, name)?),
+            Who::Room(name) => Target::Conversation(self.room_names.own_room(&self.model, name)?),
             Who::Person(name) => match self.model.direct(name) {
                 Some(found) => Target::Conversation(found.id),
                 // The node finds the person, however the name was typed.
@@ -540,7 +547,7 @@ impl Client {
     pub(crate) fn conversation(&self, who: &str) -> Result<&Conversation, CliError> {
         let found = match Who::parse(who)? {
             Who::Conversation(id) => self.model.conversations.get(&id),
-            Who::Room(name) => self.model.conversations.get(&own_room(&self.model, name)?),
+            Who::Room(name) => self.model.conversations.get(&self.room_names.own_room(&self.model, name)?),
             Who::Person(name) => self.model.direct_typed(name),
         };
         found.ok_or_else(|| {

@@ -77,9 +77,13 @@ fn sender(client: &mut Client, name: &str) -> Result<u64, CliError> {
     }
 }
 
-/// The conversation that `name` stands for as WHO. A bare name is that of a room if there is one.
+/// The conversation that `name` stands for as WHO. A bare name is that of a room if there is one, unless it
+/// is also that of a direct conversation. It then means the room only if commands have used it for that room, because anybody
+/// can add the user to a room that is named after a person.
 fn conversation(client: &Client, name: &str) -> Result<u64, CliError> {
-    if Who::parse(name)? == Who::Person(name) {
+    let is_person =
+        client.model.direct_typed(name).is_some() && client.room_names.in_use(&client.model, name).is_none();
+    if Who::parse(name)? == Who::Person(name) && !is_person {
         match client.conversation(&format!("room:{name}")) {
             Err(CliError::RefusedWith(Code::NoSuchConversation, _)) => {}
             room => return room.map(|room| room.id),

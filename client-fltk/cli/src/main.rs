@@ -26,6 +26,7 @@ mod output;
 mod password;
 mod remote;
 mod room;
+mod room_names;
 mod secrets;
 mod show;
 mod sign_in;

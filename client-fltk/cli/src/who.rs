@@ -1,6 +1,6 @@
 //! The arguments WHO and ROOM, which name a person, a room or a conversation.
 
-use client_core::model::{Model, RoomSettings, is_orphaned};
+use client_core::model::{Model, RoomSettings};
 use client_core::sanitize::for_line;
 use wire::names::found_by;
 use wire::v2::Code;
@@ -49,20 +49,6 @@ pub(crate) fn id(text: &str) -> Option<u64> {
     text.parse().ok().filter(|_| !text.starts_with('+'))
 }
 
-/// Finds a room on this device by name or id. Rooms from before a restore count only if no other matches.
-///
-/// Rooms that the user has left do count. Otherwise their names would silently pass to rooms of strangers.
-pub(crate) fn own_room(model: &Model, name: &str) -> Result<u64, CliError> {
-    let among = |orphans: bool| {
-        let rooms = model.rooms().filter(|(id, _)| is_orphaned(*id) == orphans);
-        only_room(name, rooms.map(|(id, room)| (id, &room.settings)))
-    };
-    match among(false)? {
-        Some(id) => Ok(id),
-        None => among(true)?.ok_or_else(|| no_such_room(name)),
-    }
-}
-
 /// Error for a name or id that matches none of the user's rooms.
 pub(crate) fn no_such_room(name: &str) -> CliError {
     CliError::RefusedWith(
@@ -73,7 +59,20 @@ pub(crate) fn no_such_room(name: &str) -> CliError {
     )
 }
 
-/// Picks the room with this name or id. Case is ignored.
+/// Whether `name` is the name or the id of a room. Case is ignored.
+pub(crate) fn is_match(name: &str, room_id: u64, room: &RoomSettings) -> bool {
+    id(name) == Some(room_id) || found_by(&room.name) == found_by(name)
+}
+
+/// The rooms with this name or id.
+pub(crate) fn rooms_matching<'a>(
+    name: &str,
+    rooms: impl Iterator<Item = (u64, &'a RoomSettings)>,
+) -> Vec<(u64, &'a RoomSettings)> {
+    rooms.filter(|(id, room)| is_match(name, *id, room)).collect()
+}
+
+/// Picks the room with this name or id.
 ///
 /// # Errors
 /// Lists the ids if several rooms match. Guessing could send a message to the wrong people.
@@ -81,9 +80,7 @@ pub(crate) fn only_room<'a>(
     name: &str,
     rooms: impl Iterator<Item = (u64, &'a RoomSettings)>,
 ) -> Result<Option<u64>, CliError> {
-    let key = found_by(name);
-    let number = id(name);
-    let found: Vec<_> = rooms.filter(|(id, room)| Some(*id) == number || found_by(&room.name) == key).collect();
+    let found = rooms_matching(name, rooms);
     if found.len() < 2 {
         return Ok(found.first().map(|(id, _)| *id));
     }

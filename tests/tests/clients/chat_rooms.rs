@@ -61,7 +61,10 @@ fn rooms_are_created_joined_moderated_and_deleted() {
     run(&bob, "send room:lab allowed").done();
 
     run(&bob, "room create lab ann").done();
-    run(&ann, "send room:lab ambiguous").failed(REFUSED, &format!("'#{lab}'"));
+    // A new profile cannot tell which of the two rooms came first.
+    let new_profile = ann.with_profile("ann2");
+    run(&new_profile, "login ann").done();
+    run(&new_profile, "send room:lab ambiguous").failed(REFUSED, &format!("'#{lab}'"));
     run(&ann, &format!("room delete {lab}")).failed(USAGE, "for 2 members");
     run(&ann, &format!("room delete {lab} --yes")).done();
     assert_eq!(column(&bob, "room list", "room", "role"), ["owner"]);

@@ -9,6 +9,7 @@ mod chat_binary;
 mod chat_bots;
 mod chat_files;
 mod chat_messaging;
+mod chat_room_names;
 mod chat_rooms;
 mod client_devices;
 mod command_lines;

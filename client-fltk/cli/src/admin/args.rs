@@ -2,6 +2,7 @@
 
 use admin_cli::args::{AccountCommand, AuditArgs, InviteCommand, PolicyCommand, UserArg};
 use clap::Subcommand;
+use client_core::admin::Setting;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AdminCommand {
@@ -54,6 +55,20 @@ pub(crate) enum AdminCommand {
         /// User name of the new owner, which may be your own
         user: String,
     },
+}
+
+impl AdminCommand {
+    /// The arguments that name a room, in the commands that `chat` shares with the server.
+    pub(super) fn shared_room_arguments(&mut self) -> Vec<&mut String> {
+        match self {
+            Self::Invite(InviteCommand::Create { rooms, .. }) => rooms.iter_mut().collect(),
+            Self::Policy(PolicyCommand::Set { setting: Setting::DefaultRoom, value, .. }) if value != "0" => {
+                vec![value]
+            }
+            Self::Policy(PolicyCommand::Set { room: Some(room), .. }) => vec![room],
+            _ => Vec::new(),
+        }
+    }
 }
 
 #[derive(Debug, Subcommand)]

@@ -22,8 +22,15 @@ use crate::remote::{self, Remote};
 use crate::show::{date_and_time, room_label};
 use crate::{CliError, confirm, room};
 
-pub(crate) fn run(command: AdminCommand, mut client: Client, out: &mut Output) -> Result<(), CliError> {
+pub(crate) fn run(mut command: AdminCommand, mut client: Client, out: &mut Output) -> Result<(), CliError> {
     let client = &mut client;
+    let room_arguments = command.shared_room_arguments();
+    if !room_arguments.is_empty() {
+        let rooms = Remote::new(client).rooms()?;
+        for argument in room_arguments {
+            *argument = room::as_id(client, argument, &rooms)?;
+        }
+    }
     match command {
         AdminCommand::Account(command) => shared(client, out, |remote| accounts::run(remote, command))?,
         AdminCommand::Invite(command) => shared(client, out, |remote| invitations::run(remote, command))?,
@@ -57,9 +64,8 @@ pub(crate) fn run(command: AdminCommand, mut client: Client, out: &mut Output) -
             }
         }
         AdminCommand::Owner { room, user } => {
-            let rooms = Remote::new(client).rooms()?;
             let person = remote::account(client, &user)?.person;
-            let (id, room) = rooms.find(&room).map_err(|error| CliError::Refused(error.to_string()))?;
+            let (id, room) = room::any_room(client, &room)?;
             client.write(Command::set_role(id, vec![person.user], Role::Owner))?;
             out.done(&format!("{} is an owner of {}", for_line(&person.username), room_label(&room.name)));
         }

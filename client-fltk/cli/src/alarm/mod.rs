@@ -49,7 +49,7 @@ fn select(client: &Client, room: Option<&str>, number: Option<u64>) -> Result<(u
     let model = &client.model;
     let (id, alarm) = match room {
         Some(room) => {
-            let (id, _) = room::joined_room(client, room)?;
+            let id = room::alarm_room(client, room)?;
             (id, model.alarm(id).ok_or_else(|| no_alarm(model, id))?)
         }
         None => only_open_alarm(model)?,
@@ -135,7 +135,7 @@ fn status(client: &mut Client, room: Option<&str>, out: &mut Output) -> Result<(
     client.wait_for_room_settings()?;
     let alarms = match room {
         Some(room) => {
-            let (id, _) = room::joined_room(client, room)?;
+            let id = room::alarm_room(client, room)?;
             Vec::from_iter(client.model.alarm(id).map(|alarm| (id, alarm)))
         }
         None => Vec::from_iter(client.model.open_alarms()),
@@ -184,7 +184,7 @@ fn print_csv(client: &mut Client, room: Option<&str>, out: &mut Output) -> Resul
 }
 
 fn set(client: &mut Client, args: &SetArgs, out: &mut Output) -> Result<(), CliError> {
-    let (id, old) = room::managed_room(client, &args.room)?;
+    let (id, old) = room::any_room(client, &args.room)?;
     let mode = args.mode();
     let silent = args.is_silent(old.silent)? && mode.is_some();
     client.write(Command::set_alarms(id, mode, silent))?;

@@ -96,8 +96,8 @@ fn raise(
     let begun = Clock::start();
     let mut client = open()?;
     // Only this device resolves the names of rooms, and they may have changed since it last synced.
-    client.connect_unless(room::joined_room(&client, &args.room).is_ok())?;
-    let (room, _) = room::joined_room(&client, &args.room)?;
+    client.connect_unless(room::alarm_room(&client, &args.room).is_ok())?;
+    let room = room::alarm_room(&client, &args.room)?;
     if begun.elapsed() >= client.timeout {
         return Err(client.unreachable());
     }

@@ -29,6 +29,8 @@ pub(crate) enum RoomCommand {
     Show(RoomArg),
     /// Join a public room, or the rooms of an invitation link
     Join(RoomArg),
+    /// Choose which of several rooms with the same name that name means on this profile
+    Prefer(RoomArg),
     /// Leave a room
     Leave {
         #[command(flatten)]

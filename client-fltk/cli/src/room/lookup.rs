@@ -1,6 +1,6 @@
 //! Finds the rooms and the people that the arguments of `chat room` name.
 
-use admin_cli::Cluster as _;
+use admin_cli::{Cluster as _, Rooms};
 use client_core::admin::Page;
 use client_core::command::{Answer, Command, ListedRoom};
 use client_core::model::{Delta, Model, Person, Role, Room, RoomSettings};
@@ -16,7 +16,7 @@ use crate::who::{self, Who};
 pub(super) fn known_room(client: &Client, room: &str) -> Result<(u64, Room), CliError> {
     let id = match Who::parse_room(room)? {
         Who::Conversation(id) => id,
-        Who::Room(name) | Who::Person(name) => who::own_room(&client.model, name)?,
+        Who::Room(name) | Who::Person(name) => client.room_names.own_room(&client.model, name)?,
     };
     client.model.room(id).map(|found| (id, found.clone())).ok_or_else(|| who::no_such_room(room))
 }
@@ -27,17 +27,42 @@ pub(crate) fn joined_room(client: &Client, room: &str) -> Result<(u64, Room), Cl
     if found.role.is_member() { Ok((id, found)) } else { Err(not_a_member(id, &found)) }
 }
 
+/// Like [`joined_room`], for an alarm. A room that has alarms wins over others of the same name.
+pub(crate) fn alarm_room(client: &Client, room: &str) -> Result<u64, CliError> {
+    let id = match Who::parse_room(room)? {
+        Who::Conversation(id) => id,
+        Who::Room(name) | Who::Person(name) => client.room_names.alarm_room(&client.model, name)?,
+    };
+    let found = client.model.room(id).ok_or_else(|| who::no_such_room(room))?;
+    if found.role.is_member() { Ok(id) } else { Err(not_a_member(id, found)) }
+}
+
 /// Finds a room whose settings the user wants to change. An administrator need not be a member of it.
 pub(crate) fn managed_room(client: &mut Client, room: &str) -> Result<(u64, RoomSettings), CliError> {
     match joined_room(client, room) {
         // An archived room may have nobody left in it.
-        Err(_) if client.model.is_admin() => Remote::new(client)
-            .rooms()?
-            .find(room)
-            .map(|(id, found)| (id, found.clone()))
-            .map_err(|error| CliError::Refused(error.to_string())),
+        Err(_) if client.model.is_admin() => any_room(client, room),
         found => found.map(|(id, found)| (id, found.settings)),
     }
+}
+
+/// Finds a room for a command of administrators, which reaches all rooms of the cluster.
+pub(crate) fn any_room(client: &mut Client, room: &str) -> Result<(u64, RoomSettings), CliError> {
+    let rooms = Remote::new(client).rooms()?;
+    let room = as_id(client, room, &rooms)?;
+    let (id, found) = rooms.find(&room).map_err(|error| CliError::Refused(error.to_string()))?;
+    Ok((id, found.clone()))
+}
+
+/// Replaces the name of one of `rooms` by `#ID`, for code that is shared with the server and so knows nothing of this
+/// profile. Any other text is returned as it is.
+pub(crate) fn as_id(client: &Client, room: &str, rooms: &Rooms) -> Result<String, CliError> {
+    let id = match Who::parse_room(room) {
+        Ok(Who::Room(name)) if client.model.is_admin() => client.room_names.any_room(name, &rooms.0)?,
+        Ok(Who::Room(name)) => Some(client.room_names.own_room(&client.model, name)?),
+        Ok(Who::Conversation(_) | Who::Person(_)) | Err(_) => None,
+    };
+    Ok(id.map_or_else(|| room.to_owned(), |id| format!("#{id}")))
 }
 
 /// Error for a room that the user has left or was removed from.
@@ -62,6 +87,9 @@ pub(super) fn public_room(client: &mut Client, room: &str) -> Result<u64, CliErr
         Who::Conversation(id) => return Ok(id),
         Who::Room(name) | Who::Person(name) => name,
     };
+    if let Some(id) = client.room_names.in_use(&client.model, name) {
+        return Ok(id);
+    }
     // The directory cannot be searched by id.
     let listed = directory(client, if who::id(name).is_some() { "" } else { name })?;
     let found = who::only_room(name, listed.iter().map(|room| (room.conversation, &room.settings)))?;

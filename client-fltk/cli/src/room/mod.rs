@@ -20,14 +20,14 @@ use wire::v2::{Request, request};
 pub(crate) use args::RoomCommand;
 use args::{RoomArg, SettingsArgs, UsersArgs, room_name};
 use lookup::known_room;
-pub(crate) use lookup::{joined_room, managed_room, not_a_member, person};
+pub(crate) use lookup::{alarm_room, any_room, as_id, joined_room, managed_room, not_a_member, person};
 
 use crate::client::Client;
 use crate::output::CHAT;
 use crate::output::{Output, warn};
 use crate::remote::Remote;
 use crate::show::{count, listed, room_label, room_state};
-use crate::{CliError, confirm, json, secrets, who};
+use crate::{CliError, confirm, json, secrets};
 
 pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) -> Result<(), CliError> {
     let client = &mut client;
@@ -42,6 +42,7 @@ pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) ->
         RoomCommand::List { pattern, .. } => list_public(client, &pattern.unwrap_or_default(), out),
         RoomCommand::Show(RoomArg { room }) => known_room(client, &room).map(|(id, room)| show(id, &room, out)),
         RoomCommand::Join(RoomArg { room }) => join(client, &room, out),
+        RoomCommand::Prefer(RoomArg { room }) => prefer(client, &room, out),
         RoomCommand::Leave { room: RoomArg { room }, yes } => leave(client, &room, yes, out),
         RoomCommand::Add(UsersArgs { room, users }) => set_role(client, &room, &users, Change::Add, out),
         RoomCommand::Remove { users: UsersArgs { room, users }, ban } => {
@@ -122,7 +123,7 @@ fn create(
         return Ok(());
     };
     report(client, conversation, "created", out);
-    if who::own_room(&client.model, &settings.name).is_err() {
+    if !client.room_names.claim(&client.model, &settings.name, conversation) {
         warn(format_args!(
             "you are in another room of that name: use the id, as in room:{conversation}, or rename this one with \
              `{CHAT} room set {conversation} --name NAME`"
@@ -229,7 +230,7 @@ fn join(client: &mut Client, room: &str, out: &mut Output) -> Result<(), CliErro
         }
         client.write(Command::accept(&code))?;
         for id in rooms.into_iter().filter(|&id| client.model.room(id).is_some_and(|room| room.role.is_member())) {
-            report(client, id, "joined", out);
+            report_joined(client, id, out);
         }
         return Ok(());
     }
@@ -242,8 +243,22 @@ fn join(client: &mut Client, room: &str, out: &mut Output) -> Result<(), CliErro
             return Err(lookup::no_public_room(room));
         }
         client.answer(ticket)?;
-        report(client, id, "joined", out);
+        report_joined(client, id, out);
     }
+    Ok(())
+}
+
+fn report_joined(client: &Client, id: u64, out: &mut Output) {
+    if let Some(room) = client.model.room(id) {
+        client.room_names.claim(&client.model, &room.settings.name, id);
+    }
+    report(client, id, "joined", out);
+}
+
+fn prefer(client: &mut Client, room: &str, out: &mut Output) -> Result<(), CliError> {
+    let (id, settings) = managed_room(client, room)?;
+    client.room_names.prefer(&settings.name, id);
+    out.done(&format!("{} means the room with the id {id} on this profile", room_label(&settings.name)));
     Ok(())
 }
 
@@ -351,6 +366,9 @@ fn configure(
     let settings = edit(old.clone());
     if settings != old {
         client.write(Command::configure_room(id, &settings))?;
+    }
+    if settings.name != old.name {
+        client.room_names.claim(&client.model, &settings.name, id);
     }
     match client.model.room(id).filter(|room| room.role.is_member()) {
         Some(room) => show(id, room, out),
