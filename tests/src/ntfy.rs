@@ -1,4 +1,4 @@
-//! A stand-in for an ntfy server, which reports what the nodes publish.
+//! A stand-in for an ntfy server, which reports the notifications that the nodes publish.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
@@ -79,7 +79,11 @@ fn serve(mut socket: &TcpStream, published: &Sender<Notification>) -> Result<()>
         } else if line.is_empty() {
             reader.read_exact(&mut body)?;
             socket.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n")?;
-            published.send(serde_json::from_slice(&body)?)?;
+            // The request that stops a siren has no body.
+            if !body.is_empty() {
+                published.send(serde_json::from_slice(&body)?)?;
+            }
+            body.clear();
         }
     }
     Ok(())

@@ -1,14 +1,13 @@
 // Push notifications, from a node to Firefox, Chromium and ntfy. SAMIRA_TEST_SCREENSHOTS names a directory for pictures.
 
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { PASSWORD, PHONE, look, message, passwordHash, run, signUp, start, startBrowser, startCluster, startFirefox, temporaryDirectory, waitFor } from "./harness.js";
+import { PASSWORD, PHONE, look, message, passwordHash, run, signUp, startBrowser, startCluster, startFirefox, temporaryDirectory, waitFor } from "./harness.js";
 import { SAFE, createAlarmRoom } from "./support/alarms.js";
+import { startNtfy } from "./support/ntfy.js";
 import { installed } from "./support/process.js";
 import { startPushService } from "./support/push.js";
 
@@ -26,18 +25,6 @@ async function startSite(t, { nodes = 1, speed = 1 } = {}) {
     for (let round = 0; round < 2; round++) await bob.send(await bob.createRoom("marker", [{ id: bob.id + 1 }], { public: false }), "end").then(last.next);
   };
   return { cluster, node: cluster.nodes[0], service, bob, settle };
-}
-
-/** Starts a real ntfy server with these settings, and returns its address. */
-async function startNtfy(t, env) {
-  // ntfy does not report a port that the system has assigned.
-  const probe = createServer();
-  await once(probe.listen(0, "127.0.0.1"), "listening");
-  const address = `127.0.0.1:${probe.address().port}`;
-  await once(probe.close(), "close");
-  start(t, installed("ntfy", "SAMIRA_TEST_NTFY"), ["serve", "--listen-http", address, "--visitor-request-limit-exempt-hosts", "127.0.0.1"], { env });
-  await waitFor("ntfy", () => fetch(`http://${address}/v1/health`).catch(() => {}));
-  return address;
 }
 
 async function openSetting(page, name) {
@@ -95,7 +82,7 @@ test("a real ntfy gets a push with its token, and names and text only on request
   const ntfy = installed("ntfy", "SAMIRA_TEST_NTFY");
   const [hash] = (await run(ntfy, ["user", "hash"], { input: "secret\nsecret\n" })).match(/\$\S+/);
   const env = { NTFY_AUTH_FILE: join(place, "auth"), NTFY_AUTH_DEFAULT_ACCESS: "read-only", NTFY_AUTH_USERS: `chat:${hash}:admin`, NTFY_AUTH_TOKENS: `chat:${token}` };
-  const address = await startNtfy(t, env);
+  const address = await startNtfy(t, { env });
   await node.command("push", "ntfy", `http://${address}/`);
 
   const [bob, page] = [await cluster.user("bob"), await (await startBrowser(t, PHONE)).open(cluster.url)];
@@ -146,7 +133,8 @@ test("a real ntfy gets an alarm until each person has answered, whatever their s
   const SILENT = "2 🚨 Alarm in #Lockdown: head: Hide";
   const pushes = async (name) => {
     const lines = (await (await fetch(`${topics[name]}/json?poll=1`)).text()).split("\n").filter(Boolean);
-    return lines.map((line) => JSON.parse(line)).map(({ priority, title, message }) => `${priority} ${title}: ${message}`);
+    const messages = lines.map((line) => JSON.parse(line)).filter(({ event }) => event === "message");
+    return messages.map(({ priority, title, message }) => `${priority} ${title}: ${message}`);
   };
   const count = async (name, push) => (await pushes(name)).filter((it) => it === push).length;
   const waitForMore = async (name, push, more) => {
@@ -321,6 +309,18 @@ test("bad subscriptions, redirects, expiry and outages affect nobody else", asyn
   await waitFor("an empty queue", async () => (await node.command("push")).queued === 0);
   assert.deepEqual(phone.received, []);
   assert.ok(![phone.request.endpoint.slice(-36), phone.request.auth, "a secret"].some((secret) => node.log.includes(secret)));
+});
+
+test("a push that Edge's service has throttled is retried", async (t) => {
+  const { cluster, service, bob } = await startSite(t, { speed: 100 });
+  const phone = await service.subscribe(await cluster.user("ann"));
+  for (const failure of [[406], [200, { "x-wns-status": "channelthrottled" }], [201, { "x-wns-notificationstatus": "channelThrottled" }]]) {
+    Object.assign(phone, { failure, attempts: 0 });
+    await bob.send("ann", `after ${failure[0]}`);
+    await waitFor("an attempt", () => phone.attempts > 0);
+    phone.failure = undefined;
+    assert.equal((await phone.next()).body, `after ${failure[0]}`);
+  }
 });
 
 test("quiet hours are set in local time, and an iPhone is told to install the app", async (t) => {

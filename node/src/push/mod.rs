@@ -4,6 +4,7 @@
 //! * [`settings`]: what the operator has turned on, and the push services to which requests may go.
 //! * [`sender`]: the leader's thread, which finds new messages in the committed state and sends the pushes.
 //! * [`alarms`]: when an alarm is pushed again, without I/O.
+//! * [`sirens`]: the phones on which the ntfy app has to be told to stop ringing.
 //! * [`queue`]: merging, priorities, retries and backoff, without I/O.
 //! * [`request`]: the text of a notification, and its encoding as an HTTP request.
 
@@ -12,6 +13,7 @@ mod queue;
 mod request;
 mod sender;
 mod settings;
+mod sirens;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -195,7 +197,7 @@ impl Push {
         let now_ms = self.parts.consensus.clocks.now_ms();
         let page_url = self.parts.site.borrow().url.clone();
         let mut builder = RequestBuilder::new(self.parts.records.read()?).ok_or(TestError::TurnedOff)?;
-        let request = builder.build(subscription, Content::test(), &page_url, now_ms).ok_or(TestError::TurnedOff)?;
+        let request = builder.build(subscription, &Content::test(), &page_url, now_ms).ok_or(TestError::TurnedOff)?;
         match request::send(&self.outbound, request, now_ms).await {
             Outcome::Sent => Ok(()),
             Outcome::Expired => Err(TestError::Expired),

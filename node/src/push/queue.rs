@@ -66,14 +66,27 @@ pub(super) struct Key {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Subject {
     Messages,
-    Alarm { number: u64 },
-    AlarmEnd { number: u64 },
+    Alarm {
+        number: u64,
+    },
+    AlarmEnd {
+        number: u64,
+    },
+    /// Stops the [siren](super::sirens) of the ntfy app, and shows nothing.
+    SirenStop,
 }
 
 impl Subject {
     /// The subject of a push about the present state of an alarm.
     pub(super) fn of(&Alarm { number, end, .. }: &Alarm) -> Subject {
         if end.is_some() { Subject::AlarmEnd { number } } else { Subject::Alarm { number } }
+    }
+
+    /// Whether two pushes to one device must not be in flight together. If they overtook each other, a siren would go on
+    /// after its stop, or the stop would silence a new alarm.
+    fn conflicts_with(self, other: Subject) -> bool {
+        let affects_siren = |subject| matches!(subject, Subject::Alarm { .. } | Subject::SirenStop);
+        (self == Subject::SirenStop && affects_siren(other)) || (other == Subject::SirenStop && affects_siren(self))
     }
 }
 
@@ -82,6 +95,8 @@ impl Subject {
 pub(super) enum Priority {
     /// The push is for an alarm or its end. It is also sent while its push service is paused.
     Alarm,
+    /// The push stops a siren. It is treated like an alarm, but never delays one.
+    SirenStop,
     /// The push is for a direct message, or for a message that mentions the user.
     Personal,
     Room,
@@ -92,7 +107,7 @@ impl Priority {
     /// The shortest interval between a push and the next one to the same device about the same conversation.
     fn merge_interval(self) -> Duration {
         match self {
-            Priority::Alarm => Duration::ZERO,
+            Priority::Alarm | Priority::SirenStop => Duration::ZERO,
             Priority::Personal | Priority::Room => seconds(MERGE_S),
             Priority::LargeRoom => seconds(LARGE_ROOM_MERGE_S),
         }
@@ -101,7 +116,7 @@ impl Priority {
     /// The length of the queue at which new pushes of this priority are dropped.
     fn queue_len_max(self) -> usize {
         match self {
-            Priority::Alarm => ENTRIES_MAX,
+            Priority::Alarm | Priority::SirenStop => ENTRIES_MAX,
             Priority::Personal => ENTRIES_MAX * 3 / 4,
             Priority::Room | Priority::LargeRoom => ENTRIES_MAX / 2,
         }
@@ -129,6 +144,11 @@ impl Pending {
     /// The push about an alarm or its end to one of the devices of `user`.
     pub(super) fn alarm(user: u64) -> Pending {
         Pending { user, priority: Priority::Alarm, numbers: None, mentions: Vec::new(), cursor: None, failed_at: None }
+    }
+
+    /// The push that stops the siren on one of the devices of `user`.
+    pub(super) fn siren_stop(user: u64) -> Pending {
+        Pending { priority: Priority::SirenStop, ..Pending::alarm(user) }
     }
 
     /// Extends this push to cover the messages of a `later` one. The more urgent of the two priorities applies.
@@ -165,7 +185,7 @@ struct Scheduled {
 #[derive(Default)]
 struct Service {
     /// The queued pushes to this service, in one set for each [`Priority`].
-    waiting: [BTreeSet<Scheduled>; 4],
+    waiting: [BTreeSet<Scheduled>; 5],
     requests_in_flight: usize,
     /// The temporary failures since the service last gave a final answer; `None` if there were none.
     failures: Option<FailureStreak>,
@@ -222,6 +242,7 @@ fn backoff(failing_for: Duration, retry_after: Option<Duration>) -> Duration {
 /// What the queue remembers of a push while its HTTP request is in flight.
 #[derive(PartialEq, Eq)]
 struct InFlight {
+    key: Key,
     user: u64,
     /// The push's [`Pending::cursor`].
     cursor: Option<u64>,
@@ -229,7 +250,7 @@ struct InFlight {
 
 impl InFlight {
     fn of(entry: &Entry) -> InFlight {
-        InFlight { user: entry.pending.user, cursor: entry.pending.cursor }
+        InFlight { key: entry.key, user: entry.pending.user, cursor: entry.pending.cursor }
     }
 }
 
@@ -305,8 +326,8 @@ impl Queue {
         self.candidates().map(|candidate| candidate.due).min()
     }
 
-    /// Removes and returns the most urgent push that may be sent now. A push whose user already has
-    /// [`REQUESTS_PER_USER_MAX`] requests in flight is postponed by a second instead.
+    /// Removes and returns the most urgent push that may be sent now. A push that has to wait for a request in flight
+    /// is postponed by a second instead.
     pub(super) fn pop(&mut self, now: Instant) -> Option<Entry> {
         loop {
             let most_urgent = self
@@ -314,12 +335,20 @@ impl Queue {
                 .filter(|candidate| candidate.due <= now)
                 .min_by_key(|candidate| (self.entries[&candidate.key].pending.priority, candidate.due))?;
             let entry = self.remove(most_urgent.key)?;
-            let requests_of_user = self.in_flight.iter().filter(|request| request.user == entry.pending.user).count();
-            if requests_of_user < REQUESTS_PER_USER_MAX {
+            if !self.must_wait(&entry) {
                 return Some(entry);
             }
             self.insert(Entry { due: now + seconds(1), ..entry });
         }
+    }
+
+    /// Whether the user has [`REQUESTS_PER_USER_MAX`] requests in flight, or the device has one that must arrive first.
+    fn must_wait(&self, entry: &Entry) -> bool {
+        let Key { device, subject, .. } = entry.key;
+        let conflicts =
+            |request: &InFlight| request.key.device == device && request.key.subject.conflicts_with(subject);
+        let requests_of_user = self.in_flight.iter().filter(|request| request.user == entry.pending.user).count();
+        requests_of_user >= REQUESTS_PER_USER_MAX || self.in_flight.iter().any(conflicts)
     }
 
     /// Records that the HTTP request for a push has started.
@@ -355,7 +384,7 @@ impl Queue {
             entry.pending.merge(later.pending);
         }
         let mut delay = backoff(failing_for, retry_after);
-        if entry.pending.priority == Priority::Alarm {
+        if entry.pending.priority <= Priority::SirenStop {
             // The alarm's later rounds are merged into this entry, so a long `Retry-After` would cancel them all.
             delay = delay.min(seconds(BACKOFF_S_MAX));
         }
@@ -531,6 +560,22 @@ mod tests {
         let entry = queue.start().remove(0);
         queue.0.handle_failed(entry, Some(seconds(3600)), queue.1);
         assert_eq!(queue.0.next_due(), Some(queue.1 + seconds(60)));
+    }
+
+    #[test]
+    fn alarm_and_the_stop_of_a_siren_are_never_in_flight_together() {
+        let mut queue = Fixture::new();
+        let stop = Key { device: 1, conversation: 1, subject: Subject::SirenStop };
+        queue.0.add(stop, Pending::siren_stop(1), queue.1, || Some("a".into()));
+        queue.add_alarm(1);
+        let [alarm] = queue.start().try_into().ok().unwrap();
+        assert_eq!(alarm.pending.priority, Priority::Alarm);
+
+        queue.0.handle_finished(alarm);
+        queue.1 += seconds(1);
+        assert_eq!(queue.start()[0].key, stop);
+        queue.add_alarm(1);
+        assert!(queue.start().is_empty());
     }
 
     #[test]

@@ -10,7 +10,8 @@ use chat_state::push::Subscription;
 use chat_state::state::Person;
 use data_encoding::BASE64URL_NOPAD;
 use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE};
-use http::{Request, StatusCode};
+use http::request::Builder;
+use http::{HeaderMap, Request, StatusCode};
 use hyper::body::Bytes;
 use i18n::{Text, text};
 use markup::format::Formatted;
@@ -25,6 +26,7 @@ use wire::v2::call::{CALL_TEXT, MISSED_CALL_TEXT};
 use wire::v2::item::is_mentioned;
 
 use super::settings::Settings;
+use super::sirens::Siren;
 use crate::cluster_records::Stored;
 use crate::network::outbound::{Outbound, Unreachable, retry_after};
 
@@ -71,6 +73,12 @@ const NTFY_PRIORITY_HIGH: u8 = 4;
 /// ntfy's highest message priority, at which its Android app can ring continuously and through do not disturb.
 const NTFY_PRIORITY_MAX: u8 = 5;
 
+/// The headers in which Microsoft's push service, which Edge uses, says what has become of a push. The second name is the older.
+const WNS_STATUS_HEADERS: [&str; 2] = ["x-wns-status", "x-wns-notificationstatus"];
+
+/// Their value if the push was dropped because of a rate limit, although the status code reports success.
+const WNS_THROTTLED: &str = "channelthrottled";
+
 /// The words of a notification, and the message that it refers to.
 pub(super) struct Content {
     /// The chat message that the notification announces; `None` for a test notification.
@@ -81,6 +89,8 @@ pub(super) struct Content {
     summary: Line,
     /// The alarm whose start or end the notification announces.
     alarm: Option<Alarm>,
+    /// ntfy's id for the notification. A later one with the same id replaces it, but makes no sound while it is shown.
+    sequence_id: Option<String>,
 }
 
 /// One line of a notification.
@@ -124,7 +134,14 @@ impl Content {
     /// The notification that a user gets after asking for a test.
     pub(super) fn test() -> Content {
         let summary = Line::phrase(text!(context: "push", "Notifications work on this device."));
-        Content { message: None, title: Line::verbatim(APP_NAME), text: summary.clone(), summary, alarm: None }
+        Content {
+            message: None,
+            title: Line::verbatim(APP_NAME),
+            text: summary.clone(),
+            summary,
+            alarm: None,
+            sequence_id: None,
+        }
     }
 
     /// The notification for a chat message. Its title is the room, or the sender in a direct conversation.
@@ -150,6 +167,8 @@ impl Content {
             text,
             summary: Line::phrase(summary),
             alarm: None,
+            // A conversation has one notification, except that a call has to be heard.
+            sequence_id: (message_text != CALL_TEXT).then(|| message.conversation.to_string()),
         }
     }
 
@@ -188,6 +207,7 @@ impl Content {
             text,
             summary: Line::phrase(summary),
             alarm: Some(*alarm),
+            sequence_id: None,
         }
     }
 
@@ -198,6 +218,16 @@ impl Content {
 
     fn is_ringing(&self) -> bool {
         self.alarm.is_some_and(|alarm| alarm.end.is_none())
+    }
+
+    /// Whether the notification starts the siren of the ntfy app.
+    pub(super) fn starts_siren(&self, subscription: &Subscription) -> bool {
+        subscription.keys.is_none() && self.is_ringing() && !subscription.is_silent
+    }
+
+    /// Names the notification, so that [`RequestBuilder::build_siren_stop`] can refer to it.
+    pub(super) fn set_siren(&mut self, siren: Siren) {
+        self.sequence_id = Some(siren.sequence_id());
     }
 
     /// The text to show on a device: the summary if the subscription hides message texts, and otherwise the full text.
@@ -297,14 +327,29 @@ impl RequestBuilder {
     pub(super) fn build(
         &mut self,
         subscription: &Subscription,
-        content: Content,
+        content: &Content,
         page_url: &str,
         now_ms: u64,
     ) -> Option<Request<Bytes>> {
         let origin = self.settings.service(subscription).ok()?;
         match &subscription.keys {
-            Some(keys) => self.web_push_request(origin, subscription, keys, &content, now_ms),
-            None => self.ntfy_request(origin, subscription, &content, page_url),
+            Some(keys) => self.web_push_request(origin, subscription, keys, content, now_ms),
+            None => self.ntfy_request(origin, subscription, content, page_url),
+        }
+    }
+
+    /// Builds the request that stops the siren of the ntfy app, and removes the notification that has started it. Returns
+    /// `None` unless the subscription is for ntfy, and that is turned on.
+    pub(super) fn build_siren_stop(&self, subscription: &Subscription, siren: Siren) -> Option<Request<Bytes>> {
+        let origin = self.settings.service(subscription).ok().filter(|_| subscription.keys.is_none())?;
+        let url = format!("{}/{}/{}/clear", origin.trim_end_matches('/'), subscription.endpoint, siren.sequence_id());
+        self.with_ntfy_token(Request::put(url)).body(Bytes::new()).ok()
+    }
+
+    fn with_ntfy_token(&self, request: Builder) -> Builder {
+        match &self.ntfy_token {
+            Some(token) => request.header(AUTHORIZATION, format!("Bearer {token}")),
+            None => request,
         }
     }
 
@@ -326,22 +371,17 @@ impl RequestBuilder {
             (false, false) => NTFY_PRIORITY_HIGH,
             (false, true) => NTFY_PRIORITY_MAX,
         };
-        // A push with the same sequence id replaces the previous notification, but makes no sound while that is shown.
-        let sequence_id = conversation.filter(|_| content.alarm.is_none()).map(|id| id.to_string());
         let body = json!({
             "topic": subscription.endpoint,
             "title": if with_text { content.title.english.as_str() } else { APP_NAME },
             "message": if with_text { &content.text_for(subscription).english } else { &content.summary.english },
             "priority": priority,
             "click": click_url,
-            "sequence_id": sequence_id,
+            "sequence_id": content.sequence_id,
         });
 
-        let mut request = Request::post(origin).header(CONTENT_TYPE, "application/json");
-        if let Some(token) = &self.ntfy_token {
-            request = request.header(AUTHORIZATION, format!("Bearer {token}"));
-        }
-        request.body(body.to_string().into()).ok()
+        let request = Request::post(origin).header(CONTENT_TYPE, "application/json");
+        self.with_ntfy_token(request).body(body.to_string().into()).ok()
     }
 
     fn web_push_request(
@@ -409,7 +449,7 @@ pub enum DeliveryError {
     /// No complete HTTP response has arrived.
     #[error(transparent)]
     Unreachable(Unreachable),
-    /// The push service has answered with a status code other than 2xx.
+    /// The push service has answered with a status code other than 2xx, or says that it has dropped the push.
     #[error("{host} has answered {status}{}", .reason.as_ref().map(|word| format!(" ({word})")).unwrap_or_default())]
     Status {
         /// Host name of the push service.
@@ -447,6 +487,11 @@ pub(super) async fn send(outbound: &Outbound, request: Request<Bytes>, now_ms: u
         Err(error) => return Outcome::Retry { error: DeliveryError::Unreachable(error), after: None },
     };
     let status = response.status();
+    let after = retry_after(response.headers(), now_ms);
+    if is_throttled_by_wns(response.headers()) {
+        let error = DeliveryError::Status { host, status, reason: Some(WNS_THROTTLED.to_owned()) };
+        return Outcome::Retry { error, after };
+    }
     if status.is_success() {
         return Outcome::Sent;
     }
@@ -456,9 +501,16 @@ pub(super) async fn send(outbound: &Outbound, request: Request<Bytes>, now_ms: u
         // From an ntfy server these codes mean that the operator's URL is wrong. That mistake must not delete the
         // subscriptions of all users.
         404 | 410 if is_web_push => Outcome::Expired,
-        429 | 500.. => Outcome::Retry { error, after: retry_after(response.headers(), now_ms) },
+        // Microsoft's push service answers 406 in place of 429.
+        406 if is_web_push => Outcome::Retry { error, after },
+        429 | 500.. => Outcome::Retry { error, after },
         _ => Outcome::Refused(error),
     }
+}
+
+fn is_throttled_by_wns(headers: &HeaderMap) -> bool {
+    let mut statuses = WNS_STATUS_HEADERS.into_iter().filter_map(|name| headers.get(name));
+    statuses.any(|status| status.as_bytes().eq_ignore_ascii_case(WNS_THROTTLED.as_bytes()))
 }
 
 /// The field `reason` of a JSON error response, if it is a single word like Apple's `BadJwtToken`. Longer texts are

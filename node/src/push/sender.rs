@@ -1,10 +1,11 @@
 //! The thread that sends push notifications. It runs on the leader only, and has its own database connection.
 //!
 //! Every change to the chat, such as a new message or an edit, has a *change number* that grows in commit order. The
-//! thread runs three loops that share a [`Queue`]:
+//! thread runs four loops that share a [`Queue`]:
 //!
 //! * [`Sender::follow`] reads the committed changes in that order, and queues a push for each device to be notified.
 //! * [`Sender::follow_alarms`] queues the pushes for alarms, as their [`Schedule`] says.
+//! * [`Sender::follow_sirens`] queues the pushes that stop the [`Sirens`] of the ntfy app.
 //! * [`Sender::dispatch`] takes the pushes that are due, checks that the user still needs them, and sends them.
 //!
 //! The queue is in memory only. To let the next leader continue, `follow` replicates its progress as the [`Cursor`].
@@ -42,6 +43,7 @@ use wire::v2::item::MENTION_ALL;
 use super::alarms::{Round, Schedule};
 use super::queue::{Entry, Key, MENTIONS_MAX, Pending, Priority, Queue, Subject, seconds};
 use super::request::{self, Content, DeliveryError, Outcome, RequestBuilder};
+use super::sirens::{Siren, Sirens, may_have_left_sirens};
 use crate::cluster_records::{Record, RecordId, Records};
 use crate::network::outbound::{self, Outbound};
 use crate::web_identity::Site;
@@ -49,6 +51,9 @@ use crate::web_identity::Site;
 /// Seconds between the commit of a message and its push. If the user reads the message on another device during this
 /// time, no push is sent.
 const DELAY_S: u32 = 3;
+
+/// Seconds between two checks of whether a siren has to stop. An answer changes no alarm, so nothing announces it.
+const SIREN_CHECK_S: u32 = 2;
 
 /// Shortest interval between two writes of the [`Cursor`] to the Raft log, in seconds.
 const CURSOR_INTERVAL_S: u32 = 5;
@@ -211,6 +216,9 @@ struct Sender<'a> {
     queue: RefCell<Queue>,
     /// Wakes [`Sender::dispatch`] when another loop has added pushes to the queue.
     pushes_added: Notify,
+    sirens: RefCell<Sirens>,
+    /// Wakes [`Sender::follow_sirens`] when there is a siren again.
+    siren_started: Notify,
 }
 
 impl Sender<'_> {
@@ -232,8 +240,10 @@ impl Sender<'_> {
             outbound: Outbound::new(parts.outbound.clone()),
             queue: RefCell::default(),
             pushes_added: Notify::new(),
+            sirens: RefCell::default(),
+            siren_started: Notify::new(),
         };
-        Ok(tokio::try_join!(sender.follow(), sender.follow_alarms(), sender.dispatch())?.0)
+        Ok(tokio::try_join!(sender.follow(), sender.follow_alarms(), sender.follow_sirens(), sender.dispatch())?.0)
     }
 
     /// Queues the pushes for each change [`DELAY_S`] after its commit, and saves the [`Cursor`]. The loop polls twice a
@@ -300,6 +310,73 @@ impl Sender<'_> {
                 () = sleep_until_or_forever(schedule.next_due()) => {}
             }
         }
+    }
+
+    /// Queues a stop for each siren whose user has no alarm left that rings aloud, whatever the reason: an answer, the end,
+    /// a silent alarm, or a removal from the room.
+    async fn follow_sirens(&self) -> Result<!, QueryError> {
+        let Parts { clock, consensus, .. } = self.parts;
+        let mut alarm_rooms = consensus.alarm_rooms.clone();
+        self.inherit_sirens()?;
+        loop {
+            while self.sirens.borrow().is_empty() {
+                self.siren_started.notified().await;
+            }
+            tokio::select! {
+                biased;
+                Ok(()) = alarm_rooms.changed() => {}
+                () = sleep(seconds(SIREN_CHECK_S)) => {}
+            }
+            // If the disk stalls, the next check sees what this one misses.
+            consensus.apply.publish().await;
+
+            let sirens = self.sirens.borrow().clone();
+            for (device, Siren { user, room, .. }) in sirens {
+                let Some(service) = self.service_of(device) else {
+                    self.sirens.borrow_mut().remove(&device);
+                    continue;
+                };
+                if !self.rings_aloud(&self.reader, user, consensus.clocks.now_ms())? {
+                    let key = Key { device, conversation: room, subject: Subject::SirenStop };
+                    self.queue.borrow_mut().add(key, Pending::siren_stop(user), clock.now(), || Some(service));
+                    self.pushes_added.notify_one();
+                }
+                tokio::task::coop::consume_budget().await;
+            }
+        }
+    }
+
+    /// Assumes that an earlier leader has started every siren that it could have. The ids of its pushes are unknown, but the
+    /// app stops its siren at a `clear` for any id.
+    fn inherit_sirens(&self) -> Result<(), QueryError> {
+        let now_ms = self.parts.consensus.clocks.now_ms();
+        for (room, alarm) in self.latest_alarms(|alarm| may_have_left_sirens(alarm, now_ms)) {
+            for Recipient { device, user } in self.reader.alarm_recipients(room)? {
+                if self.reader.subscription(device)?.is_some_and(|subscription| subscription.keys.is_none()) {
+                    self.sirens.borrow_mut().entry(device).or_insert(Siren { user, room, pushed_ms: alarm.time_ms });
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether any alarm is ringing for `user` that may make a sound.
+    fn rings_aloud(&self, reader: &StateReader, user: u64, now_ms: u64) -> Result<bool, QueryError> {
+        for (room, alarm) in self.latest_alarms(|alarm| alarm.is_ringing(now_ms) && !alarm.settings.is_silent) {
+            let is_ringing =
+                reader.alarm_announcement(user, room, now_ms)?.is_some_and(|news| news.alarm.end.is_none());
+            if is_ringing && !self.is_silenced(reader, user, Some(alarm))? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// The latest alarm of each room, with the room's id, if it `is_wanted`. These are copies, because the apply thread waits
+    /// for as long as the alarms are borrowed.
+    fn latest_alarms(&self, is_wanted: impl Fn(&Alarm) -> bool) -> Vec<(u64, Alarm)> {
+        let rooms = self.parts.consensus.alarm_rooms.borrow();
+        rooms.iter().filter_map(|(&room, alarms)| Some((room, alarms.latest.filter(&is_wanted)?))).collect()
     }
 
     /// The change number after which to start scanning. Without a readable cursor, only future changes are pushed.
@@ -420,6 +497,9 @@ impl Sender<'_> {
         let now = clock.now();
         let now_ms = consensus.clocks.now_ms();
         let Some(entry) = self.queue.borrow_mut().pop(now) else { return Ok(None) };
+        if entry.key.subject == Subject::SirenStop {
+            return self.siren_stop_attempt(entry, now_ms);
+        }
 
         let found = self.reader.snapshot(|reader| {
             let Some(notification) = notification_for(reader, &entry, now_ms)? else { return Ok(None) };
@@ -430,10 +510,18 @@ impl Sender<'_> {
                 || self.is_silenced(reader, entry.pending.user, alarm)?;
             Ok(Some((notification, subscription)))
         })?;
-        let Some((Notification { content, trace }, subscription)) = found else { return Ok(None) };
+        let Some((Notification { mut content, trace }, subscription)) = found else { return Ok(None) };
+
+        // A push whose request fails may still have arrived, so the siren counts from the attempt.
+        if content.starts_siren(&subscription) {
+            let siren = Siren { user: entry.pending.user, room: entry.key.conversation, pushed_ms: now_ms };
+            content.set_siren(siren);
+            self.sirens.borrow_mut().insert(entry.key.device, siren);
+            self.siren_started.notify_one();
+        }
 
         let site = site.borrow().clone();
-        let request = self.builder.borrow_mut().build(&subscription, content, &site.url, now_ms);
+        let request = self.builder.borrow_mut().build(&subscription, &content, &site.url, now_ms);
         let Some(request) = request else { return Ok(None) };
 
         if let Some(step) = trace {
@@ -443,21 +531,31 @@ impl Sender<'_> {
         Ok(Some(Attempt { entry, subscription, request }))
     }
 
+    /// Builds the request that stops a siren. Returns `None` if it was stopped meanwhile, or if another alarm needs it.
+    fn siren_stop_attempt(&self, entry: Entry, now_ms: u64) -> Result<Option<Attempt>, QueryError> {
+        let device = entry.key.device;
+        let Some(siren) = self.sirens.borrow().get(&device).copied() else { return Ok(None) };
+        if self.rings_aloud(&self.reader, siren.user, now_ms)? {
+            return Ok(None);
+        }
+        let subscription = self.reader.subscription(device)?;
+        let request = subscription.as_ref().and_then(|found| self.builder.borrow().build_siren_stop(found, siren));
+        let (Some(subscription), Some(request)) = (subscription, request) else {
+            self.sirens.borrow_mut().remove(&device);
+            return Ok(None);
+        };
+        self.queue.borrow_mut().handle_started(&entry, self.parts.clock.now());
+        Ok(Some(Attempt { entry, subscription, request }))
+    }
+
     /// Whether a silent alarm keeps the devices of `user` from making a sound for the `pushed` alarm, or else for a message.
     fn is_silenced(&self, reader: &StateReader, user: u64, pushed: Option<Alarm>) -> Result<bool, QueryError> {
         let silences = |open: &Alarm| match pushed {
             Some(pushed) => open.wire().silences(&pushed.wire()),
             None => open.settings.is_silent,
         };
-        // The apply thread waits for as long as the alarms are borrowed, so the queries come afterwards.
-        let mut silent_alarms = Vec::new();
-        for (&room, alarms) in &*self.parts.consensus.alarm_rooms.borrow() {
-            if let Some(alarm) = alarms.open().filter(silences) {
-                silent_alarms.push((room, alarm.number));
-            }
-        }
-        for (room, number) in silent_alarms {
-            if reader.sees_alarm(user, room, number)? {
+        for (room, alarm) in self.latest_alarms(|alarm| alarm.end.is_none() && silences(alarm)) {
+            if reader.sees_alarm(user, room, alarm.number)? {
                 return Ok(true);
             }
         }
@@ -479,6 +577,9 @@ impl Sender<'_> {
                 self.count_failure(&entry.service, &error);
                 return self.queue.borrow_mut().handle_failed(entry, after, clock.now());
             }
+        }
+        if entry.key.subject == Subject::SirenStop {
+            self.sirens.borrow_mut().remove(&entry.key.device);
         }
         self.queue.borrow_mut().handle_finished(entry);
     }
