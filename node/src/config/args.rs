@@ -78,7 +78,7 @@ pub enum AdminCommand {
         #[arg(long, value_name = "HOST:PORT")]
         connect: Option<String>,
     },
-    /// Exit with code 0 if the server votes and has all data, as /readyz reports, and otherwise with 1
+    /// Exit with code 0 if the server votes and has all data, or only waits for others to be upgraded; otherwise with 1
     Ready {
         /// Data directory of the node to ask.
         #[command(flatten)]

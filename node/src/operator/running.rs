@@ -215,6 +215,10 @@ impl RunningNode {
         let mut file_warnings = census.as_ref().map_or_else(|error| vec![error.to_string()], Census::warnings);
         file_warnings
             .extend(census.iter().filter(|_| !self.consensus.files.has_caught_up()).find_map(Census::missing_here));
+        if leadership.awaits_upgrade() {
+            // The servers of the other release have their copies, but cannot be asked.
+            file_warnings.clear();
+        }
         // The log is read after the state, which is therefore never shown ahead of the log.
         let indexes = self.consensus.indexes();
         let forks = self.consensus.forks.forks();

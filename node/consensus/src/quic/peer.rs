@@ -412,7 +412,7 @@ async fn keep_connected(
         match dialled {
             Ok((Answer::OtherRelease(release), address)) => {
                 if former_release != Some(release) {
-                    tracing::warn!(peer = format_args!("{id:016x}"), %address, "no link, because that server runs {release}");
+                    tracing::warn!(peer = format_args!("{id:016x}"), %address, "no link, because that server runs {release}: finish the upgrade");
                 }
                 last_error = String::new();
             }

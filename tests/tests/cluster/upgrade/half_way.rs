@@ -1,8 +1,9 @@
 //! A cluster whose upgrade has stopped: what its operator is told, and where its clients go.
 
-use harness::cluster::{Node, copy_files};
+use harness::cluster::{Cluster, Node, copy_files, program};
+use harness::device::link;
 use harness::legacy_client::{self, password};
-use harness::{grpc, v2_client, wait_until};
+use harness::{grpc, succeeds, v2_client, wait_until};
 use proto::legacy::SignupRequest;
 use proto::v2::SignUpRequest;
 use proto::v2::chat_client::ChatClient;
@@ -45,13 +46,30 @@ fn check_clients_are_sent_away(node: &Node) {
     });
 }
 
+/// Stores an attachment on all servers.
+fn send_file(cluster: &Cluster) {
+    let chat = |words: &[&str]| {
+        let mut chat = program("chat");
+        chat.env("SAMIRA_PASSWORD", "the password of cyd").arg("--data-dir").arg(cluster.profile("cyd"));
+        assert!(succeeds(chat.args(words)));
+    };
+    chat(&["--connect", &link(&cluster.nodes[0]).to_string(), "signup", "cyd"]);
+    chat(&["send", "cyd", "--file", concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml")]);
+    cluster.settle();
+}
+
 fn check_first_upgraded_server(previous: Previous) {
     let mut cluster = previous.start_cluster(3);
+    send_file(&cluster);
     upgrade(&mut cluster.nodes[2]);
     let [old, _, upgraded] = &cluster.nodes[..] else { unreachable!() };
 
     check_operator_is_told(upgraded, "The others serve the clients, and this server stands by. Upgrade them now");
-    assert!(upgraded.warnings().contains("n1 and n2 run an older release"));
+    let warnings = upgraded.admin("status").unwrap()["warnings"].clone();
+    assert!(
+        warnings[0].as_str().unwrap().contains("n1 and n2 run an older release") && warnings[1].is_null(),
+        "{warnings}"
+    );
     upgraded.wait_printed("no link, because that server runs an older release");
     check_clients_are_sent_away(upgraded);
 

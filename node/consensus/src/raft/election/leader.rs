@@ -615,6 +615,7 @@ impl Quorum {
             (names, _) if names.is_empty() => {
                 "Restart them, or replace each with a new server that joins with the same address or --name".to_owned()
             }
+            (_, true) if *has_other_release => "Finish the upgrade".to_owned(),
             (_, true) => "A restart will not help; see the warning about it".to_owned(),
             (names, false) => {
                 format!("Restart them, except {names} (see its warning)")

@@ -71,7 +71,10 @@ impl ReleaseSplit {
             [] => (&self.older.names, OtherRelease::Older, "Upgrade them now, one at a time"),
             _ => (&self.newer.names, OtherRelease::Newer, "Upgrade this server now"),
         };
-        let verb = if names.len() == 1 { "runs" } else { "run" };
+        let subject = match names.len() {
+            1 => format!("Server {} runs", names[0]),
+            _ => format!("Servers {} run", names::joined(names)),
+        };
         let consequence = if self.linked_voters >= self.needed {
             "Only the servers of this release serve the clients"
         } else if self.others_have_majority() {
@@ -80,7 +83,7 @@ impl ReleaseSplit {
             "Nobody can send until a majority runs one release"
         };
         let own = env!("CARGO_PKG_VERSION");
-        format!("{} {verb} {release} than this server ({own}). {consequence}. {remedy}", names::joined(names))
+        format!("{subject} {release} than this server ({own}). {consequence}. {remedy}")
     }
 }
 
@@ -128,17 +131,17 @@ mod tests {
         };
         check(
             "=oo",
-            "n2 and n3 run an older release than this server (X). The others serve the clients, and this server stands \
+            "Servers n2 and n3 run an older release than this server (X). The others serve the clients, and this server stands \
              by. Upgrade them now, one at a time",
         );
         check(
             "==o",
-            "n3 runs an older release than this server (X). Only the servers of this release serve the clients. Upgrade \
+            "Server n3 runs an older release than this server (X). Only the servers of this release serve the clients. Upgrade \
              it now",
         );
         check(
             "=n",
-            "n2 runs a newer release than this server (X). Nobody can send until a majority runs one release. Upgrade \
+            "Server n2 runs a newer release than this server (X). Nobody can send until a majority runs one release. Upgrade \
              this server now",
         );
     }
