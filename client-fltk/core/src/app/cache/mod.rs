@@ -2,6 +2,7 @@
 //! it.
 
 mod administration;
+mod alarm_drafts;
 mod push;
 
 use wire::v2::reply::OwnedSecurity;
@@ -10,6 +11,7 @@ use wire::v2::{Request, request};
 
 use self::administration::Administration;
 pub(super) use self::administration::Situation;
+use self::alarm_drafts::AlarmDrafts;
 pub use self::push::Push;
 use super::base::{CacheUpdate, Device, Fetch, Output, Reply};
 use super::quiet_hours;
@@ -38,6 +40,7 @@ pub struct Cache {
     policy_asked_ms: u64,
     pub(super) security: Fetch<OwnedSecurity>,
     pub(super) administration: Administration,
+    pub(super) alarm_drafts: AlarmDrafts,
     /// Notifications for a locked phone.
     pub push: Push,
     /// Text of the last search for messages, with which the next one opens.
@@ -131,6 +134,7 @@ impl Cache {
     /// Sends the requests that are due: periodic ones, and those for a user who returns to the window.
     pub(super) fn poll(&mut self, model: &Model, device: &Device, now_ms: u64, out: &mut Output) {
         self.administration.poll(model, now_ms, out);
+        self.alarm_drafts.poll(model);
         let is_ready = model.synced && model.link.has_majority();
         let has_returned = device.has_focus && !self.had_focus;
         if is_ready && (has_returned || !self.was_ready) {

@@ -84,7 +84,10 @@ impl App {
             Action::BeginSetup => self.begin_setup(),
             Action::Confirm(step) => self.handle_confirmation(step),
             Action::UseLink(code, invitation) => *login = Login::with_link(code, invitation),
-            Action::RaiseAlarm(alarm) => alarms.raise(alarm, cx.model, out),
+            Action::RaiseAlarm(alarm) => {
+                alarms.raise(alarm.clone(), cx.model, out);
+                self.session.cache.alarm_drafts.note(alarm, self.now_ms, &self.model);
+            }
             Action::StartMeeting(conversation) => meetings.start(conversation, cx, out),
         }
     }

@@ -225,6 +225,57 @@ fn raiser_is_asked_once_and_warned_after_five_seconds() {
     assert!(!window.app.is_alarm_sounding(), "the raiser's own devices stay quiet");
 }
 
+/// A window in which the user has raised an alarm with a text, which waits in the outbox.
+fn with_unsent_alarm() -> Window {
+    let mut window = alarm_room(Role::Member);
+    window.open(CHAT).input(Screen::RaiseAlarm).wait(CONFIRM_DELAY_MS);
+    window.fill(Field::Reason, "Engine room fire").submit(Field::Reason).queue_write().wait(5_000);
+    window
+}
+
+impl Window {
+    /// Opens a page, presses its button without typing, and checks the text of the alarm or drill.
+    #[track_caller]
+    fn raises_with(&mut self, screen: Screen, text: &str) {
+        let is_drill = screen == Screen::StartDrill;
+        self.input(screen).wait(CONFIRM_DELAY_MS);
+        assert!(self.submit(Field::Reason).writes().is_empty(), "Enter alone raises nothing");
+        self.choose(if is_drill { strings::START_DRILL.tr() } else { strings::RAISE_ALARM.tr() });
+        assert_eq!(self.writes(), [&Command::raise_alarm(CHAT, text, is_drill)]);
+    }
+}
+
+#[test]
+fn second_attempt_keeps_the_text_of_an_alarm_that_was_not_sent() {
+    with_unsent_alarm().raises_with(Screen::RaiseAlarm, "Engine room fire");
+
+    let mut window = with_unsent_alarm();
+    window.receive([Delta::Dropped { key: 1 }]).answer_write(refused(Code::AlarmTooLate, "too late"));
+    let dismiss = window.banner().links[0].clone();
+    window.input(dismiss).raises_with(Screen::RaiseAlarm, "Engine room fire");
+}
+
+#[test]
+fn second_attempt_keeps_the_text_of_an_alarm_from_before_a_restart() {
+    let mut window = alarm_room(Role::Member);
+    let Command::Write(write) = Command::raise_alarm(CHAT, "Fire", false) else { panic!("an alarm is a write") };
+    let outgoing = Outgoing { key: 1, seq: 0, write, created_ms: START_MS, state: WriteState::Queued };
+    window.receive([Delta::Queued(outgoing)]).receive([Delta::Dropped { key: 1 }]);
+    window.open(CHAT).raises_with(Screen::RaiseAlarm, "Fire");
+}
+
+#[test]
+fn unsent_text_is_not_offered_for_a_drill_after_its_alarm_or_much_later() {
+    with_unsent_alarm().raises_with(Screen::StartDrill, "");
+
+    let mut window = with_unsent_alarm();
+    window.receive([changed(OwnedAlarm { sender: ME, ..alarm() })]).receive([Delta::Dropped { key: 1 }]);
+    window.raises_with(Screen::RaiseAlarm, "");
+
+    let mut window = with_unsent_alarm();
+    window.receive([Delta::Dropped { key: 1 }]).wait(ALARM_RINGING_MS).raises_with(Screen::RaiseAlarm, "");
+}
+
 #[test]
 fn drill_has_its_own_page_on_which_enter_cannot_raise_a_real_alarm() {
     let mut window = alarm_room(Role::Member);

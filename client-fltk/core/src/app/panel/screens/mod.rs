@@ -27,8 +27,8 @@ pub(super) fn page_of(screen: &Screen, open: Option<u64>, cx: Context<'_>) -> Op
         Screen::RoomSettings => Box::new(rooms::Settings::new(open?)),
         Screen::Leave => Box::new(rooms::leave(open?, cx.model)?),
 
-        Screen::RaiseAlarm => Box::new(alarms::Raise::alarm(open?)),
-        Screen::StartDrill => Box::new(alarms::Raise::drill(open?)),
+        Screen::RaiseAlarm => Box::new(alarms::Raise::alarm(open?, cx)),
+        Screen::StartDrill => Box::new(alarms::Raise::drill(open?, cx)),
         Screen::RollCall(room) => Box::new(alarms::RollCall::new(room)),
         Screen::EndAlarm { room, number } => {
             Box::new(alarms::end(room, &cx.model.alarm(room).filter(|alarm| alarm.number == number)?))

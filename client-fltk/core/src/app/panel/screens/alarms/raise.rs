@@ -13,19 +13,26 @@ use crate::app::strings;
 
 pub(in crate::app::panel) struct Raise {
     room: u64,
+    /// At first, the text of the user's last attempt if that was not sent.
     text: String,
+    has_typed: bool,
     is_drill: bool,
     /// When the page appeared, in Unix milliseconds.
     shown_ms: Option<u64>,
 }
 
 impl Raise {
-    pub(in crate::app::panel) fn alarm(room: u64) -> Self {
-        Self { room, text: String::new(), is_drill: false, shown_ms: None }
+    pub(in crate::app::panel) fn alarm(room: u64, cx: Context<'_>) -> Self {
+        Self::new(room, false, cx)
     }
 
-    pub(in crate::app::panel) fn drill(room: u64) -> Self {
-        Self { is_drill: true, ..Self::alarm(room) }
+    pub(in crate::app::panel) fn drill(room: u64, cx: Context<'_>) -> Self {
+        Self::new(room, true, cx)
+    }
+
+    fn new(room: u64, is_drill: bool, cx: Context<'_>) -> Self {
+        let text = cx.cache.alarm_drafts.text(room, is_drill, cx.now_ms).to_owned();
+        Self { room, text, has_typed: false, is_drill, shown_ms: None }
     }
 
     /// The title of the page, and the label of its button.
@@ -83,13 +90,14 @@ impl Page for Raise {
 
     fn type_text(&mut self, _: Field, text: String, _: Context<'_>, _: &mut Output) -> Option<Event> {
         self.text = text;
+        self.has_typed = true;
         None
     }
 
     fn submit(&mut self, field: Option<Field>, cx: Context<'_>, _: &mut Output) -> Option<Event> {
         let text = self.text.trim();
         // The key or the tap that has opened the page may be repeated by accident.
-        let is_stray_enter = field.is_some() && text.is_empty();
+        let is_stray_enter = field.is_some() && (text.is_empty() || !self.has_typed);
         if is_stray_enter || cx.now_ms.abs_diff(self.shown_ms?) < CONFIRM_DELAY_MS {
             return None;
         }
