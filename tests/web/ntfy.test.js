@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { startCluster, temporaryDirectory, waitFor } from "./harness.js";
-import { FIRST_ANSWER, SAFE, createAlarmRoom } from "./support/alarms.js";
+import { createAlarmRoom, FIRST_ANSWER, SAFE } from "./support/alarms.js";
 import { startNtfy, startPhone } from "./support/ntfy.js";
 import { ROOT } from "./support/process.js";
 
@@ -24,7 +24,8 @@ async function startSchool(t, { nodes = 1 } = {}) {
   const raise = async (text, options) => {
     const conversation = await createAlarmRoom(cluster, head, text, pupils, options);
     const { number } = await head.write("alarm", { conversation, text });
-    for (const { phone } of pupils) await waitFor(`the alarm "${text}"`, () => phone.events.some(({ message }) => message === `head: ${text}`));
+    for (const { phone } of pupils)
+      await waitFor(`the alarm "${text}"`, () => phone.events.some(({ message }) => message === `head: ${text}`));
     return { conversation, number };
   };
   return { cluster, head, pupils, raise };
@@ -114,7 +115,9 @@ test("the manual's configuration admits a school behind one address", async (t) 
 
   // Only the servers' address is exempt from ntfy's limits, the highest of which is 100 by default.
   const phones = [];
-  for (let index = 0; index < 300; index++) phones.push(await startPhone(t, `http://${address}/phone${index}`, { localAddress: "127.0.0.2" }));
-  for (const index of phones.keys()) await fetch(`http://${address}/phone${index}`, { method: "POST", body: "Fire", headers: { priority: "5" } });
+  for (let index = 0; index < 300; index++)
+    phones.push(await startPhone(t, `http://${address}/phone${index}`, { localAddress: "127.0.0.2" }));
+  for (const index of phones.keys())
+    await fetch(`http://${address}/phone${index}`, { method: "POST", body: "Fire", headers: { priority: "5" } });
   await waitFor("all sirens", () => phones.every(({ hasSiren }) => hasSiren));
 });

@@ -19,7 +19,12 @@ export async function startNtfy(t, { args = [], env } = {}) {
   await once(probe.listen(0, "127.0.0.1"), "listening");
   const address = `127.0.0.1:${probe.address().port}`;
   await once(probe.close(), "close");
-  start(t, installed("ntfy", "SAMIRA_TEST_NTFY"), ["serve", "--listen-http", address, "--visitor-request-limit-exempt-hosts", "127.0.0.1", ...args], { env });
+  start(
+    t,
+    installed("ntfy", "SAMIRA_TEST_NTFY"),
+    ["serve", "--listen-http", address, "--visitor-request-limit-exempt-hosts", "127.0.0.1", ...args],
+    { env },
+  );
   await waitFor("ntfy", () => fetch(`http://${address}/v1/health`).catch(() => {}));
   return address;
 }
