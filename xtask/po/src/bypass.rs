@@ -25,9 +25,10 @@ const EXEMPT_SOURCES: [&str; 4] = [
 ];
 
 /// Literals that look like texts, but are the names of keys, systems, browser interfaces, files, commands and the product.
-const NAMES: [&str; 18] = [
+const NAMES: [&str; 19] = [
     " code",
     "sudo samira-node join-code",
+    "Android",
     "Backspace",
     "Dead",
     "Delete",
