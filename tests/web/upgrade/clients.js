@@ -95,20 +95,24 @@ export function startBot(t, release, { directory, link, token }) {
   return start(t, "python3", ["-B", "-c", BOT], { env, cwd: directory });
 }
 
-/** Starts the sensor of the previous release in QEMU. It posts "reading 1", "reading 2" and so on to `room`, one a second. */
+/**
+ * Starts the sensor of the previous release in QEMU. It posts "reading 1", "reading 2" and so on to `room`, one a second.
+ * The result's `node()` is the node that it is connected to.
+ */
 export async function startSensor(t, nodes, { key, room }) {
   const directory = await temporaryDirectory(t);
   await writeFile(join(directory, "key.txt"), key);
   await writeFile(join(directory, "room.txt"), String(room));
-  const port = await startDeviceServer(t, nodes);
+  const deviceServer = await startDeviceServer(t, nodes);
   const machine = ["-machine", "lm3s6965evb", "-display", "none", "-monitor", "none", "-nic", "none", "-semihosting"];
-  const args = [...machine, "-serial", `tcp:127.0.0.1:${port},nodelay=on`, "-kernel", PREVIOUS.sensorFirmware];
-  return start(t, "qemu-system-arm", args, { cwd: directory });
+  const args = [...machine, "-serial", `tcp:127.0.0.1:${deviceServer.port},nodelay=on`, "-kernel", PREVIOUS.sensorFirmware];
+  start(t, "qemu-system-arm", args, { cwd: directory });
+  return { node: deviceServer.node };
 }
 
 /**
- * Starts a serial device server, and returns its port. It forwards a board's bytes to a node. When that connection ends, it
- * loses the bytes under way and takes the next node.
+ * Starts a serial device server, and returns its `port` and a function for its current `node`. It forwards a board's bytes to
+ * a node. When that connection ends, it loses the bytes under way and takes the next node.
  */
 async function startDeviceServer(t, nodes) {
   let attempts = 0;
@@ -128,5 +132,5 @@ async function startDeviceServer(t, nodes) {
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   defer(t, () => server.close());
-  return server.address().port;
+  return { port: server.address().port, node: () => nodes[(attempts - 1) % nodes.length] };
 }

@@ -61,7 +61,9 @@ test("a cluster of the previous release is upgraded under writes", async (t) => 
     await compactLogs(cluster, second);
     await upgrade(second, writer);
     await waitUntilCaughtUp([first, second], writer);
-    await users.chat("with one old server");
+    // A serial link stays with its server, like a cable. The board must answer this round once that server is upgraded.
+    assert.equal(users.sensor.node().address, third.address);
+    await users.chat("with one old server", { isBoardCutOff: true });
     assert.match((await first.command("status")).upgrade, /node3 runs an older release.* Upgrade it now/);
   });
 
@@ -157,7 +159,7 @@ class Users {
   }
 
   /** Each client writes, and each receives. A client that was logged out would fail here. */
-  async chat(round) {
+  async chat(round, { isBoardCutOff = false } = {}) {
     this.#rounds.push(round);
     await send(this.page, `!ping ${round}`);
     await message(this.page, `pong ${round}`).waitFor();
@@ -172,6 +174,7 @@ class Users {
 
     const answers = async () => (await this.admin.json("history", "sensor")).filter(({ text }) => text.startsWith("status:"));
     await this.admin.send("sensor", "!status");
+    if (isBoardCutOff) return;
     await waitFor("the board to answer", async () => (await answers()).length === this.#rounds.length);
   }
 
