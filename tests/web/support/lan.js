@@ -148,6 +148,11 @@ class Server {
     return kill(this.#node);
   }
 
+  /** Stops the node as its service manager does. */
+  stop() {
+    return kill(this.#node, "SIGTERM");
+  }
+
   get log() {
     return this.#node.stdoutText + this.#node.stderrText;
   }

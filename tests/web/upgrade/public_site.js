@@ -42,7 +42,7 @@ test("a certificate from an ACME CA is served by each upgraded server, and renew
   await sharedSerial(servers, pebble.root);
 
   for (const server of servers) {
-    await server.kill();
+    await server.stop();
     server.release = CURRENT;
     await server.start();
     await sharedSerial(servers, pebble.root);
