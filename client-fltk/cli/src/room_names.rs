@@ -94,7 +94,7 @@ impl RoomNames {
 
     /// Finds a room on this device by name or id. Rooms from before a restore count only if no other matches.
     ///
-    /// Rooms that the user has left do count. Otherwise their names would silently pass to rooms of strangers.
+    /// Rooms that the user has left do count. Otherwise their names would silently pass to other users' rooms.
     pub(crate) fn own_room(&self, model: &Model, name: &str) -> Result<u64, CliError> {
         let matching = rooms_matching(name, live_rooms(model));
         let first_seen = self.load().seen.get(&found_by(name)).copied();
@@ -109,7 +109,7 @@ impl RoomNames {
     }
 
     /// Like [`RoomNames::own_room`], but the only alarm room of that name wins over all others. Only an administrator can
-    /// make one, so this is safe even if a stranger's room came first.
+    /// make one, so this is safe even if another user's room came first.
     pub(crate) fn alarm_room(&self, model: &Model, name: &str) -> Result<u64, CliError> {
         let alarm_rooms = live_rooms(model).filter(|(_, room)| room.alarm_mode != 0);
         let [(id, _)] = rooms_matching(name, alarm_rooms)[..] else { return self.own_room(model, name) };
@@ -175,7 +175,7 @@ impl RoomNames {
         self.update(|remembered| _ = remembered.used.insert(found_by(name), id));
     }
 
-    /// Reads the file anew, because other commands may be running.
+    /// Reads the file again, because other commands may be running.
     fn load(&self) -> Remembered {
         let stored = self.path.as_deref().map(read).transpose().unwrap_or_else(|error| {
             self.warn_once(&format!(

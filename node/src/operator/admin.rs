@@ -257,7 +257,7 @@ pub struct Status {
     /// Whether a rotation of the CA has begun and is not finished.
     #[serde(default)]
     pub rotates_ca: bool,
-    /// What to do about members that run another release, in words. It is also one of the warnings.
+    /// Advice about members that run another release. It is also one of the warnings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgrade: Option<String>,
     /// Replication of the attached files. `None` if they could not be counted, which a warning says.

@@ -1,4 +1,4 @@
-//! What the name of a room means in `chat` once a stranger has added the user to another room of that name.
+//! What the name of a room means in `chat` once someone else has added the user to another room of that name.
 
 use harness::cluster::Cluster;
 use serde_json::Value;
