@@ -69,7 +69,7 @@ pub fn add_as(owner: &mut Client, conversation: u64, name: &str, role: Role) -> 
 
 /// Raises an alarm, and returns its number.
 pub fn raise(client: &mut Client, conversation: u64, text: &str) -> Result<u64> {
-    let alarm = RaiseAlarm { conversation, text, drill: false, seq: client.take_seq() };
+    let alarm = RaiseAlarm { conversation, text, drill: false, key: "", seq: client.take_seq() };
     client.ask(Request::Alarm(alarm), expect_reply!(Sent(sent) => sent.number))
 }
 
@@ -132,7 +132,7 @@ pub fn roll_call(client: &mut Client, conversation: u64) -> Result<RollCall> {
             }
             page.more
         });
-        if !client.ask(Request::RollCall(ReadRollCall { conversation, after }), add_page)? {
+        if !client.ask(Request::RollCall(ReadRollCall { conversation, after, ..ReadRollCall::default() }), add_page)? {
             return Ok(found);
         }
     }

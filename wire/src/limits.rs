@@ -195,14 +195,26 @@ pub const TOPIC_BYTES_MAX: usize = 256;
 /// Bytes of the text in the request `alarm`.
 pub const ALARM_TEXT_BYTES_MAX: usize = 500;
 
-/// Milliseconds for which an open alarm notifies those who have not answered.
+/// Milliseconds for which an open alarm rings at full rate. A roll call then stops ringing.
 pub const ALARM_RINGING_MS: u64 = 30 * 60 * 1000;
+
+/// Milliseconds between two reminders of a first-answer alarm that has rung for [`ALARM_RINGING_MS`].
+pub const ALARM_REMINDER_MS: u64 = 5 * 60 * 1000;
+
+/// Open alerts of one room, at which further ones from messages are refused.
+pub const OPEN_ALERTS_MAX: u64 = 1000;
+
+/// Messages in the reply to `open_alerts`.
+pub const ALERTS_PER_REPLY_MAX: usize = 10;
 
 /// Milliseconds after which an alarm that is not stored yet is given up, because a late alarm is a false alarm.
 pub const ALARM_DELAY_MS_MAX: u64 = 2 * 60 * 1000;
 
 /// People in one `roll_call`.
 pub const ROLL_CALL_PAGE_MAX: usize = 500;
+
+/// Roll calls in one `roll_calls`.
+pub const ROLL_CALLS_PER_REPLY_MAX: usize = 20;
 
 /// People in one call. Each browser sends its media to every other, so the cost grows with their number.
 pub const CALL_PARTICIPANTS_MAX: usize = 6;

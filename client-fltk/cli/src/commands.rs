@@ -626,11 +626,14 @@ fn delete_account(mut client: Client, secrets: &Source, yes: bool, out: &mut Out
     let password = secrets.known("Password: ", "SAMIRA_PASSWORD")?;
     let name = client.model.account.clone().unwrap_or_default().username;
     if !yes {
-        let Answer::Lost(Lost { count: lost, webhooks, .. }) =
+        let Answer::Lost(Lost { count: lost, webhooks, alarm_rooms, .. }) =
             client.ask(Command::DeleteAccount { password: password.clone(), confirm: false })?
         else {
             return Ok(());
         };
+        if !alarm_rooms.is_empty() {
+            warn(client_core::app::strings::alarm_rooms_lose_owner(&for_line(&alarm_rooms.join(", "))));
+        }
         if !webhooks.is_empty() {
             warn(format_args!("these webhooks stop working: {}", for_line(&webhooks.join(", "))));
         }

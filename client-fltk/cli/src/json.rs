@@ -3,7 +3,7 @@
 use client_core::app::describe::alarms::about;
 use client_core::app::describe::conversations::is_pinned;
 use client_core::command::{ListedDevice, ListedMember};
-use client_core::model::alarm::{Alarm, AlarmAnswer, AlarmMode, RollCall, RollCallEntry};
+use client_core::model::alarm::{Alarm, AlarmAnswer, AlarmMode, RollCall, RollCallEntry, RollCallSummary};
 use client_core::model::{
     Act, Attachment, Conversation, Delivery, Details, Exposure, LinkState, Message, Model, Notice, Person, Reaction,
     Revision, Role, RoomSettings,
@@ -12,6 +12,7 @@ use client_core::roll_call::answer_name;
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 use wire::v2::Code;
+use wire::v2::alarm::without_prefix;
 use wire::v2::event::{OwnedEdited, OwnedReacted};
 use wire::v2::item::is_mentioned;
 
@@ -177,6 +178,27 @@ pub(crate) fn alarm(model: &Model, room: u64, alarm: &Alarm, text: Option<&str>,
         "ended_by_answer": alarm.answered,
         "own_answer": answer_name(own.map(|own| own.answer)),
         "stale": !model.link.has_majority(),
+        "earlier_alerts": alarm.earlier,
+        "rings_everybody": alarm.everybody,
+    })
+}
+
+/// An alert that is open together with a later alarm.
+pub(crate) fn alert(model: &Model, room: u64, message: &Message) -> Value {
+    json!({
+        "type": "alert", "conversation": room, "number": message.number, "text": without_prefix(&message.text, false),
+        "sender": username(model, message.sender), "sender_id": message.sender, "time_ms": message.time_ms,
+    })
+}
+
+pub(crate) fn past_alarm(model: &Model, room: u64, listed: &RollCallSummary) -> Value {
+    let alarm = listed.alarm.wire();
+    json!({
+        "type": "past_alarm", "conversation": room, "number": alarm.number,
+        "text": (!listed.text.is_empty()).then(|| without_prefix(&listed.text, alarm.drill)),
+        "sender": username(model, alarm.sender), "sender_id": alarm.sender, "time_ms": alarm.time_ms,
+        "mode": alarm_mode(alarm.mode), "drill": alarm.drill, "ended_ms": (!alarm.is_open()).then_some(alarm.ended_ms),
+        "total": listed.total, "answered": listed.count, "needs_help": listed.needs_help,
     })
 }
 
@@ -194,6 +216,7 @@ pub(crate) fn roll_call_entry(model: &Model, room: u64, alarm: &Alarm, entry: &R
         "user_id": entry.person.user, "username": entry.person.username, "nickname": entry.person.nickname,
         "answer": answer_name(answer), "delay_s": answer.map(|_| entry.delay_s), "by": username(model, entry.by),
         "by_id": (entry.by != 0).then_some(entry.by), "unreachable": entry.unreachable,
+        "called_for_help": entry.helped || answer == Some(AlarmAnswer::NeedsHelp),
     })
 }
 

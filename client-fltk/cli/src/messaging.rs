@@ -298,7 +298,7 @@ fn notify(
     out: &mut Output,
 ) -> Result<(), CliError> {
     let id = client.conversation(who)?.id;
-    let now_ms = client_native::env::Clock::start().unix_ms();
+    let now_ms = client.model.cluster_time_ms(client_native::env::Clock::start().unix_ms());
     let (mut chosen, mut until_ms) = notifications::choice(&client.model, id);
     chosen = level.map_or(chosen, |level| match level {
         Level::All => NotifyLevel::All,

@@ -7,17 +7,16 @@ use std::time::Duration;
 
 use client_core::app::describe::alarms::about;
 use client_core::command::{Answer, Command, Ticket};
-use client_core::model::alarm::Alarm;
 use client_core::model::{Conversation, Delta, Exposure, Link, LinkState, Message, Revision, Room, is_orphaned};
-use client_core::roll_call::alarm_text;
 use client_core::sanitize::for_line;
 use wire::v2::Code;
 use wire::v2::event::OwnedEdited;
 
+use crate::alarm::watch::Watch;
 use crate::client::Client;
 use crate::output::{Output, warn};
 use crate::show::{Screen, title};
-use crate::{CliError, alarm, json, room};
+use crate::{CliError, json, room};
 
 /// Longest time that an idle `tail` outlives the reader of its output.
 const CLOSED_CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -44,8 +43,7 @@ struct Tail<'a> {
     shown: BTreeMap<u64, u64>,
     /// Titles of the followed rooms that the user is in, by id, to report when that ends.
     joined: BTreeMap<u64, String>,
-    /// The latest alarm of each followed room when it was last checked.
-    alarms: BTreeMap<u64, Option<Alarm>>,
+    alarms: Watch,
     /// Recent deletions in rooms, as (room, number), oldest first. The same one may arrive several times.
     deleted: VecDeque<(u64, u64)>,
     /// Pending request for more of the backlog.
@@ -76,7 +74,7 @@ pub(crate) fn run(
         out,
         shown: client.model.conversations.values().map(|found| (found.id, found.read(me))).collect(),
         joined: BTreeMap::new(),
-        alarms: BTreeMap::new(),
+        alarms: Watch::default(),
         deleted: VecDeque::new(),
         next: None,
         was_empty: false,
@@ -275,37 +273,16 @@ impl Tail<'_> {
         })
     }
 
-    /// Prints the alarms that have started or ended. Returns whether there were any.
-    ///
-    /// The messages do not show that reliably: a bot's alarm has no prefix, anybody can type one, and an alarm whose
-    /// message is deleted ends without a notice.
+    /// Prints the alarms that have started or ended, and the calls for help. Returns whether there were any.
     fn show_alarms(&mut self, client: &mut Client) -> Result<bool, CliError> {
-        let model = &client.model;
-        let rooms = model.rooms().map(|(id, _)| id).filter(|&id| self.is_followed(id));
-        let current: BTreeMap<_, _> = rooms.map(|id| (id, model.alarm(id))).collect();
-        let mut changed = Vec::new();
-        for (&room, latest) in &current {
-            let Some(latest) = *latest else { continue };
-            // An alarm that had ended before its room was followed is only history.
-            if self.alarms.get(&room).map_or(latest.is_open(), |known| *known != Some(latest)) {
-                changed.push((room, latest));
-            }
+        let rooms = Vec::from_iter(client.model.rooms().map(|(id, _)| id).filter(|&id| self.is_followed(id)));
+        let mut alarms = std::mem::take(&mut self.alarms);
+        let news = alarms.poll(&rooms, client, &mut |client, command| self.ask(client, command))?;
+        self.alarms = alarms;
+        for one in &news {
+            one.print(client, self.out);
         }
-        self.alarms = current;
-
-        for (room, latest) in &changed {
-            for command in client.people_requests([latest.sender, latest.by]) {
-                self.ask(client, command)?;
-            }
-            let text = match self.ask(client, Command::message(*room, latest.number))? {
-                Some(Answer::Messages { messages, .. }) => {
-                    messages.first().and_then(|message| alarm_text(latest, message)).map(str::to_owned)
-                }
-                _ => None,
-            };
-            alarm::show::print_change(&client.model, *room, latest, text.as_deref(), self.out);
-        }
-        Ok(!changed.is_empty())
+        Ok(!news.is_empty())
     }
 
     /// Reports rooms that the user is no longer in. That is an error if no other conversation is followed.
@@ -405,7 +382,7 @@ impl Tail<'_> {
             Delta::OrphanHistory => {
                 self.shown.clear();
                 self.joined.clear();
-                self.alarms.clear();
+                self.alarms = Watch::default();
                 self.deleted.clear();
             }
             Delta::Link(link) => self.link(link)?,

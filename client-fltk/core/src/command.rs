@@ -226,6 +226,13 @@ pub enum Command {
         /// Time of the event that the user has seen, in Unix milliseconds. A later one is warned of again.
         time_ms: u64,
     },
+    /// Closes the banner about the end of an alarm on this device alone. Answered with [`Answer::Done`] once that is on disk.
+    DismissAlarmEnd {
+        /// Id of the room.
+        room: u64,
+        /// Number of the alarm.
+        number: u64,
+    },
     /// Sets (true) or clears a flag on this device alone. Answered with [`Answer::Done`] once that is on disk.
     SetSetupFlag(SetupFlag, bool),
     /// Fetches the next unread messages from the backlog. Answered with [`Answer::Messages`].
@@ -403,8 +410,10 @@ pub enum Answer {
         /// True if no majority of the nodes confirmed the answer, which may be outdated then.
         stale: bool,
     },
-    /// A page of the roll call of a room's latest alarm.
+    /// A page of a roll call.
     RollCall(Box<wire::v2::roll_call::OwnedRollCall>),
+    /// A page of the list of a room's roll calls.
+    RollCalls(wire::v2::roll_call::OwnedRollCalls),
     /// People that a search found.
     People {
         /// One page of matches, in the order of their user names.

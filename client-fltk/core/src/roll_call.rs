@@ -6,8 +6,20 @@ use wire::v2::alarm::without_prefix;
 use crate::model::alarm::{Alarm, AlarmAnswer, RollCall, RollCallEntry};
 use crate::model::{Message, Model};
 
-const HEADER: [&str; 10] =
-    ["kind", "room", "raised_at", "name", "username", "answer", "delay_s", "answered_by", "unreachable", "text"];
+const HEADER: [&str; 12] = [
+    "kind",
+    "room",
+    "raised_at",
+    "name",
+    "username",
+    "answer",
+    "delay_s",
+    "answered_by",
+    "unreachable",
+    "text",
+    "called_for_help",
+    "ended_at",
+];
 
 /// The word for an answer in CSV and JSON. Scripts rely on it, so it is never translated.
 #[must_use]
@@ -92,16 +104,31 @@ pub fn alarm_text<'m>(alarm: &Alarm, message: &'m Message) -> Option<&'m str> {
 /// message says, and is empty if that is not known.
 #[must_use]
 pub fn to_csv(model: &Model, room: u64, alarm: &Alarm, text: &str, people: &[RollCallEntry]) -> String {
+    csv_header() + &csv_lines(model, room, alarm, text, people)
+}
+
+/// The first line of [`to_csv`].
+#[must_use]
+pub fn csv_header() -> String {
+    line(HEADER)
+}
+
+/// The other lines of [`to_csv`], so that one file can hold several roll calls.
+#[must_use]
+pub fn csv_lines(model: &Model, room: u64, alarm: &Alarm, text: &str, people: &[RollCallEntry]) -> String {
     let kind = if alarm.drill { "drill" } else { "alarm" };
     let room_name = model.room(room).map_or("", |room| &room.settings.name);
-    let raised_at = raised_at(alarm).to_rfc3339_opts(SecondsFormat::Secs, false);
+    let timestamp = |time_ms| local_time(time_ms).to_rfc3339_opts(SecondsFormat::Secs, false);
+    let raised_at = timestamp(alarm.time_ms);
+    let ended_at = if alarm.is_open() { String::new() } else { timestamp(alarm.ended_ms) };
     let text = Vec::from_iter(text.split_whitespace()).join(" ");
-    let mut csv = line(HEADER);
+    let mut csv = String::new();
     for entry in people {
         let answer = AlarmAnswer::from_number(entry.answer);
         let delay_s = if answer.is_some() { entry.delay_s.to_string() } else { String::new() };
         let moderator = model.people.get(&entry.by).map_or("", |person| &person.username);
         let unreachable = if entry.unreachable { "yes" } else { "" };
+        let called_for_help = if entry.helped || answer == Some(AlarmAnswer::NeedsHelp) { "yes" } else { "" };
         let person = &entry.person;
         csv += &line([
             kind,
@@ -114,6 +141,8 @@ pub fn to_csv(model: &Model, room: u64, alarm: &Alarm, text: &str, people: &[Rol
             moderator,
             unreachable,
             &text,
+            called_for_help,
+            &ended_at,
         ]);
     }
     csv
@@ -123,11 +152,11 @@ pub fn to_csv(model: &Model, room: u64, alarm: &Alarm, text: &str, people: &[Rol
 #[must_use]
 pub fn file_name(alarm: &Alarm) -> String {
     let kind = if alarm.drill { "drill" } else { "roll-call" };
-    format!("{kind}-{}.csv", raised_at(alarm).format("%Y-%m-%d-%H%M"))
+    format!("{kind}-{}.csv", local_time(alarm.time_ms).format("%Y-%m-%d-%H%M"))
 }
 
-fn raised_at(alarm: &Alarm) -> DateTime<Local> {
-    DateTime::from_timestamp_millis(alarm.time_ms.cast_signed()).unwrap_or_default().with_timezone(&Local)
+fn local_time(time_ms: u64) -> DateTime<Local> {
+    DateTime::from_timestamp_millis(time_ms.cast_signed()).unwrap_or_default().with_timezone(&Local)
 }
 
 fn line(cells: [&str; HEADER.len()]) -> String {

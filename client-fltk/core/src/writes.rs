@@ -281,7 +281,13 @@ impl Command {
     /// [`wire::limits::ALARM_DELAY_MS_MAX`].
     #[must_use]
     pub fn raise_alarm(conversation: u64, text: &str, drill: bool) -> Self {
-        Self::write(Request::Alarm(request::RaiseAlarm { conversation, text, drill, seq: 0 }), None)
+        Self::write(Request::Alarm(request::RaiseAlarm { conversation, text, drill, key: "", seq: 0 }), None)
+    }
+
+    /// Like [`Command::raise_alarm`], but a repeat of the alert with this `key` is refused and does not ring.
+    #[must_use]
+    pub fn raise_alarm_with_key(conversation: u64, text: &str, key: &str) -> Self {
+        Self::write(Request::Alarm(request::RaiseAlarm { conversation, text, drill: false, key, seq: 0 }), None)
     }
 
     /// Gives the user's own answer to the alarm with this `number`.
@@ -315,10 +321,34 @@ impl Command {
         Self::write(Request::EndAlarm(request::EndAlarm { conversation, number, seq: 0 }), None)
     }
 
-    /// Reads the page of a room's roll call that begins above the user id `after`.
+    /// Fetches the messages of the alerts that are open in a room.
     #[must_use]
-    pub fn roll_call(conversation: u64, after: u64) -> Self {
-        Self::read(Request::RollCall(request::ReadRollCall { conversation, after }))
+    pub fn alerts(conversation: u64) -> Self {
+        Self::read(Request::OpenAlerts(request::ReadAlerts { conversation }))
+    }
+
+    /// Reads the page that begins above the user id `after`, of the roll call of the alarm with this `number`.
+    #[must_use]
+    pub fn roll_call(conversation: u64, number: u64, after: u64) -> Self {
+        Self::read(Request::RollCall(request::ReadRollCall { conversation, after, number, needs_help: false }))
+    }
+
+    /// Reads the figures of a room's latest roll call, and the people in it who need help.
+    #[must_use]
+    pub fn calls_for_help(conversation: u64) -> Self {
+        Self::read(Request::RollCall(request::ReadRollCall { conversation, needs_help: true, ..Default::default() }))
+    }
+
+    /// Lists a room's roll calls below the number `before`, or with 0 from the latest on.
+    #[must_use]
+    pub fn roll_calls(conversation: u64, before: u64) -> Self {
+        Self::read(Request::RollCalls(request::ListRollCalls { conversation, before }))
+    }
+
+    /// Erases the roll call of the alarm with this `number`.
+    #[must_use]
+    pub fn erase_roll_call(conversation: u64, number: u64) -> Self {
+        Self::write(Request::EraseRollCall(request::EraseRollCall { conversation, number, seq: 0 }), None)
     }
 
     /// Fetches the message with this number. If that is deleted, the answer holds an earlier message, or none.

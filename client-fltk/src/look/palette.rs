@@ -68,8 +68,10 @@ pub(crate) struct Palette {
     pub(crate) alarm: BannerColours,
     /// Banner of a drill.
     pub(crate) drill: BannerColours,
-    /// Banner of an alarm that has not reached anybody.
+    /// Banner of an alarm that has not reached anybody, and whatever is about a call for help.
     pub(crate) unsent_alarm: BannerColours,
+    /// Banner of an alarm that somebody has taken on.
+    pub(crate) taken_alarm: BannerColours,
     /// Banner of an alarm that has ended.
     pub(crate) ended_alarm: BannerColours,
     /// Backgrounds of avatars.
@@ -103,6 +105,7 @@ const AVATARS: [Rgb; Avatar::COLOURS] = [
 const ALARM: BannerColours = white_on(Rgb(0xc0, 0x1c, 0x28));
 const DRILL: BannerColours = white_on(Rgb(0x1c, 0x56, 0xc0));
 const UNSENT_ALARM: BannerColours = BannerColours { ground: Rgb(0xff, 0xc1, 0x3b), text: Rgb(0x24, 0x1a, 0x00) };
+const TAKEN_ALARM: BannerColours = white_on(Rgb(0x41, 0x4b, 0x5c));
 const ENDED_ALARM: BannerColours = white_on(Rgb(0x1a, 0x6e, 0x43));
 
 const fn white_on(ground: Rgb) -> BannerColours {
@@ -138,6 +141,7 @@ pub(crate) static DARK: Palette = Palette {
     alarm: ALARM,
     drill: DRILL,
     unsent_alarm: UNSENT_ALARM,
+    taken_alarm: TAKEN_ALARM,
     ended_alarm: ENDED_ALARM,
     avatars: AVATARS,
     avatar_gone: Rgb(0x5b, 0x63, 0x70),
@@ -172,6 +176,7 @@ pub(crate) static LIGHT: Palette = Palette {
     alarm: ALARM,
     drill: DRILL,
     unsent_alarm: UNSENT_ALARM,
+    taken_alarm: TAKEN_ALARM,
     ended_alarm: ENDED_ALARM,
     avatars: AVATARS,
     avatar_gone: Rgb(0x5b, 0x63, 0x70),
@@ -206,6 +211,7 @@ pub(crate) static CONTRAST: Palette = Palette {
     alarm: white_on(Rgb(0xa8, 0x00, 0x12)),
     drill: white_on(Rgb(0x00, 0x4a, 0xa8)),
     unsent_alarm: UNSENT_ALARM,
+    taken_alarm: TAKEN_ALARM,
     ended_alarm: white_on(Rgb(0x0a, 0x5c, 0x36)),
     avatars: [
         Rgb(0x3d, 0x1f, 0xb8),
@@ -286,7 +292,7 @@ mod tests {
                 (("warning_text", p.warning_text), ("warning", p.warning)),
                 (("accent", p.accent), ("warning", p.warning)),
             ]);
-            let banners = [p.alarm, p.drill, p.unsent_alarm, p.ended_alarm];
+            let banners = [p.alarm, p.drill, p.unsent_alarm, p.taken_alarm, p.ended_alarm];
             pairs.extend(banners.map(|banner| (("text", banner.text), ("an alarm's banner", banner.ground))));
             pairs.extend(p.avatars.iter().map(|&avatar| (("on_fill", p.on_fill), ("avatar", avatar))));
             for ((text, one), (ground, other)) in pairs {

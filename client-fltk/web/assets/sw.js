@@ -36,7 +36,9 @@ const ANSWER_MS = 5000;
 /** The tag of a notification is the id of its conversation, with a prefix for an alarm or a call. No message replaces those. */
 const ALARM_TAG = "alarm-";
 const CALL_TAG = "call-";
-const conversationOf = (tag) => tag.replace(ALARM_TAG, "").replace(CALL_TAG, "");
+// A call for help has a tag of its own, so that the next round of its alarm does not replace it.
+const HELP_TAG = `${ALARM_TAG}help-`;
+const conversationOf = (tag) => tag.replace(HELP_TAG, "").replace(ALARM_TAG, "").replace(CALL_TAG, "");
 
 /** The text of a push that cannot be read. */
 const DEFAULT_BODY = "New message";
@@ -176,7 +178,8 @@ async function announce(data) {
   const title = translate(push.title ?? "Samira", push.title_wording, pushTemplates);
   const bodyWording = push.body === undefined ? { template: DEFAULT_BODY } : push.body_wording;
   const body = translate(push.body ?? DEFAULT_BODY, bodyWording, pushTemplates);
-  const tag = `${alarm ? ALARM_TAG : ""}${conversation ?? ""}`;
+  const prefix = alarm === "help" ? HELP_TAG : ALARM_TAG;
+  const tag = `${alarm ? prefix : ""}${conversation ?? ""}`;
   const shown = await self.registration.getNotifications().catch(() => []);
   const hasEnded = alarm === "ended";
   // After a failover, the new leader may push the same message again, which should not alert twice. A notification that
@@ -185,7 +188,7 @@ async function announce(data) {
   const options = { body, tag, silent, renotify: Boolean(tag) && !isRepeat, icon: `${CACHE}/icon-192.png` };
   // The page closes a notification with `isPushed` when its conversation is read. Reading does not answer an alarm.
   options.data = { number, hasEnded, isPushed: Boolean(tag) && !alarm };
-  if (alarm === "ringing") {
+  if (alarm === "ringing" || alarm === "help") {
     Object.assign(options, { requireInteraction: true, renotify: true });
     // A silent notification with a vibration is an error.
     if (!silent) options.vibrate = ALARM_VIBRATION_MS;

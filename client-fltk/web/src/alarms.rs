@@ -15,7 +15,7 @@ use web_sys::Element;
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::ui::Ui;
-use crate::widgets::{self, Icon, block, icon, show, show_some, text};
+use crate::widgets::{self, block, icon, show, show_some, text};
 use crate::{focus, strings};
 
 #[wasm_bindgen(raw_module = "./alarms.js")]
@@ -38,6 +38,12 @@ pub(crate) fn view(ui: Ui) -> AnyView {
 
     let section = NodeRef::<html::Section>::new();
     widgets::effect(move || _ = section.get().inspect(|section| keep_reachable(section)));
+    // The banner that has come to the top is the one to answer.
+    let top = Memo::new(move |_| banners.read().first().map(key_of));
+    widgets::effect(move || {
+        top.track();
+        _ = section.get().inspect(|section| section.set_scroll_top(0));
+    });
     html::section()
         .node_ref(section)
         .class("alarms")
@@ -53,20 +59,24 @@ fn key_of(banner: &AlarmBanner) -> u64 {
 
 fn banner(ui: Ui, banner: Banner) -> AnyView {
     // The tone of a banner never changes.
-    let (class, symbol) = match banner.read_untracked().as_ref().map(|banner| banner.tone) {
-        Some(Tone::Alarm) => ("alarm real", Icon::Warning),
-        Some(Tone::Drill) => ("alarm drill", Icon::Bell),
-        Some(Tone::Warning) => ("alarm unsent", Icon::Warning),
-        Some(Tone::Ended) | None => ("alarm ended", Icon::Check),
+    let tone = banner.read_untracked().as_ref().map_or(Tone::Ended, |banner| banner.tone);
+    let class = match tone {
+        Tone::Alarm => "alarm real",
+        Tone::Drill => "alarm drill",
+        Tone::Warning => "alarm unsent",
+        Tone::Taken => "alarm ended taken",
+        Tone::Ended => "alarm ended",
     };
 
-    let heading = html::h2().child(icon(symbol)).child(part(banner, |banner| banner.heading.clone()));
+    let heading = html::h2().child(icon(tone.icon())).child(part(banner, |banner| banner.heading.clone()));
     let words = part(banner, |banner| sanitize::plain(&banner.text).into_owned());
     let words = html::p().class("alarm-text").attr("dir", "auto").child(words);
     let announcement = html::div().attr("role", "alert").child(heading).child(words);
     let detail = html::p().class("alarm-detail").child(part(banner, |banner| banner.detail.clone()));
     // A long text scrolls, for which the keyboard must reach it.
     let summary = html::div().class("alarm-summary").attr("tabindex", "0").child(announcement).child(detail);
+    let help = part(banner, |banner| sanitize::plain(&banner.help).into_owned());
+    let help = html::p().class("alarm-help").attr("role", "alert").child(help).into_any();
     let status = part(banner, |banner| banner.status.clone());
     let status = html::p().class("alarm-status").attr("role", "status").child(status);
 
@@ -74,7 +84,7 @@ fn banner(ui: Ui, banner: Banner) -> AnyView {
     let links = buttons(banner, |banner| banner.links.iter().map(BannerLink::label).collect(), ui, link);
     block(
         class,
-        vec![summary.into_any(), block("alarm-answers", answers), status.into_any(), block("alarm-links", links)],
+        vec![summary.into_any(), help, block("alarm-answers", answers), status.into_any(), block("alarm-links", links)],
     )
 }
 
@@ -102,12 +112,15 @@ fn answer(ui: Ui, banner: Banner, label: &'static str) -> AnyView {
     let answer = Memo::new(move |_| banner.read().as_ref()?.answers.iter().find(|it| it.label == label).copied());
     let is_chosen = Memo::new(move |_| answer.get().is_some_and(|answer| answer.is_chosen));
     let is_disabled = Memo::new(move |_| answer.get().is_none_or(|answer| !answer.is_enabled));
+    let symbol = Memo::new(move |_| answer.get()?.icon);
+    let is_call_for_help = answer.get_untracked().is_some_and(|answer| answer.is_call_for_help);
     html::button()
+        .class(if is_call_for_help { "help" } else { "" })
         .attr("type", "button")
         .attr("aria-pressed", move || widgets::aria(is_chosen.get()))
         .attr("aria-disabled", move || widgets::aria(is_disabled.get()))
         .on(ev::click, move |_| ui.post_from(|_| answer.get_untracked().map(|answer| answer.input)))
-        .child(show(move || is_chosen.get().then(|| icon(Icon::Check))))
+        .child(show(move || symbol.get().map(icon)))
         .child(text("", label))
         .into_any()
 }

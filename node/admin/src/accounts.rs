@@ -142,6 +142,12 @@ fn deletion_warning(account: &Account, with_messages: bool) -> String {
         "This permanently deletes the account {name} with {devices}. Its owner loses all conversations, unread messages \
          included. Every message that it has sent {fate_of_messages}. `account suspend` is reversible."
     );
+    if !account.alarm_rooms.is_empty() {
+        warning += &format!(
+            "\nThese alarm rooms lose their only owner, and only a moderator or an administrator can take over: {}.",
+            escaped(&account.alarm_rooms.join(", "))
+        );
+    }
     if !account.webhooks.is_empty() {
         warning += &format!("\nThese webhooks stop working: {}.", escaped(&account.webhooks.join(", ")));
     }
@@ -190,13 +196,14 @@ fn object(account: &Account) -> Value {
         paused,
         board,
         heard_ms: _,
+        alarm_rooms,
     } = account;
     json!({
         "type": "account", "user_id": person.user, "username": person.username, "nickname": person.nickname,
         "bot": person.bot, "admin": admin, "suspended": suspended, "created_ms": created_ms, "seen_ms": seen_ms,
         "devices": devices, "webhooks": webhooks, "method": method_name(*method),
         "source_name": (!source_name.is_empty()).then_some(source_name), "second_factor": second_factor, "paused": paused,
-        "board": board,
+        "board": board, "alarm_rooms": alarm_rooms,
     })
 }
 

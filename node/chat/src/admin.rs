@@ -177,6 +177,8 @@ pub enum AuditClass {
     Reset = 2,
     /// A change that the owner of an account can cause: to their second factor, or to their name at a source.
     SignIn = 3,
+    /// The start or the end of an alarm, or an answer for somebody else. A sensor can cause any number of these.
+    Alarm = 4,
 }
 
 /// A row of the audit log. It never holds the text of a message.

@@ -1,17 +1,19 @@
-//! The alarms in the row of a room (docs/adr/0079). They enter the state hash and are stored in postcard, so their fields
+//! The rows of alarms and roll calls (docs/adr/0079). They enter the state hash and are stored in postcard, so their fields
 //! never change after a release.
 
 use serde::{Deserialize, Serialize};
-use wire::v2::alarm::AlarmMode;
-use wire::v2::room::Role;
+use wire::v2::alarm::{AlarmAnswer, AlarmMode};
 
 /// What a room stores about alarms. The default is that of a room that was never an alarm room.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Alarms {
     /// Settings for new alarms; `None` unless the room is an alarm room.
     pub settings: Option<AlarmSettings>,
-    /// The latest alarm. It stays after its end, for its roll call.
+    /// The newest alarm that is open, or else the one that has ended last.
     pub latest: Option<Alarm>,
+    /// What `latest` shares with the alarms that it has joined. The default is left out of the hash, as in release 0.2.0.
+    #[serde(skip_serializing_if = "Incident::is_default")]
+    pub incident: Incident,
 }
 
 impl Alarms {
@@ -29,6 +31,36 @@ impl Alarms {
     pub fn visible_above(&self, floor: u64) -> Option<Alarm> {
         self.latest.filter(|alarm| alarm.number > floor)
     }
+
+    /// The latest alarm as clients receive it.
+    pub fn wire(&self) -> Option<wire::v2::alarm::Alarm> {
+        let Incident { earlier, first, in_charge, rings_everybody, help_ms: _ } = self.incident;
+        let alarm = self.latest?.wire();
+        let in_charge = if in_charge == alarm.sender { 0 } else { in_charge };
+        Some(wire::v2::alarm::Alarm { earlier, first, in_charge, everybody: rings_everybody, ..alarm })
+    }
+}
+
+/// The alarms of a room that are open together. Each alert is an [`Alarm`] with a roll call of its own. The newest stands
+/// for all of them, and only its roll call takes answers.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Incident {
+    /// Number of open alarms before the latest.
+    pub earlier: u64,
+    /// [`Alarm::number`] of the oldest of those; 0 if there is none.
+    pub first: u64,
+    /// Id of the user who has raised the first alarm; 0 while no other has joined it.
+    pub in_charge: u64,
+    /// Whether it also rings for those who have muted the room, because nobody is on duty.
+    pub rings_everybody: bool,
+    /// Time of the latest call for help, in milliseconds since 1970; 0 while nobody needs help.
+    pub help_ms: u64,
+}
+
+impl Incident {
+    fn is_default(&self) -> bool {
+        *self == Incident::default()
+    }
 }
 
 /// How the alarms of a room behave.
@@ -40,7 +72,7 @@ pub struct AlarmSettings {
     pub is_silent: bool,
 }
 
-/// An alarm. Its text is that of its message, and its answers are records of the members.
+/// An alarm. Its text is that of its message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Alarm {
     /// Number of its message in the room.
@@ -71,7 +103,7 @@ pub struct AlarmEnd {
 }
 
 impl Alarm {
-    /// The alarm as clients receive it.
+    /// The alarm as clients receive it, without its [`Incident`].
     pub fn wire(&self) -> wire::v2::alarm::Alarm {
         wire::v2::alarm::Alarm {
             number: self.number,
@@ -84,6 +116,7 @@ impl Alarm {
             ended_ms: self.end.map_or(0, |end| end.time_ms.max(1)),
             by: self.end.map_or(0, |end| end.by),
             answered: self.end.is_some_and(|end| end.is_answer),
+            ..wire::v2::alarm::Alarm::default()
         }
     }
 
@@ -91,11 +124,21 @@ impl Alarm {
     pub fn is_ringing(&self, now_ms: u64) -> bool {
         self.wire().is_ringing(now_ms)
     }
+}
 
-    /// Whether a member with this id and role may end the alarm and read its roll call.
-    pub fn is_managed_by(&self, user: u64, role: Role) -> bool {
-        role >= Role::Moderator || user == self.sender
-    }
+/// A person's line in a roll call.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+pub struct Attendance {
+    /// The person's answer, if there is one.
+    pub answer: Option<AlarmAnswer>,
+    /// Seconds from the alarm to the answer.
+    pub delay_s: u64,
+    /// Id of the moderator who has given the answer for the person; 0 for none.
+    pub by: u64,
+    /// Whether any answer of the person was a call for help.
+    pub has_called_for_help: bool,
+    /// Whether the person was offline and without pushes at the last check. An answer of their own clears it.
+    pub is_unreachable: bool,
 }
 
 /// The figures of a roll call.

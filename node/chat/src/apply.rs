@@ -13,6 +13,7 @@ use crate::dispatch;
 use crate::effect::Effects;
 use crate::rule::Context;
 use crate::state::{Change, KeptRun, Rows, State};
+use crate::upgrade::upgrade;
 
 /// Outcomes of a batch: for each run one per command.
 type Outcomes = Vec<Vec<Outcome>>;
@@ -93,6 +94,7 @@ fn apply_batch<S: Rows>(
     if batch.cluster_version > supported {
         return Err(EntryError::ClusterVersion { got: batch.cluster_version, supported });
     }
+    upgrade(state, batch.cluster_version)?;
     let mut outcomes = Vec::with_capacity(batch.runs.len());
     for run in &batch.runs {
         let of_run = apply_run(state, &batch, run)?;

@@ -6,11 +6,14 @@
 
 use wire::replication::command::{AdminRefusal, Command, Outcome, Refusal, Writer};
 use wire::replication::op::{Auth, RawOp};
+use wire::v2::room::Role;
 
 use crate::dedup::{self, SeqCheck};
 use crate::features::accounts::{self, password_digest};
-use crate::features::{AnyOp, admin, credentials, files, gaps, join_codes, nodes, retention, rooms, sessions};
-use crate::rule::{Context, Rejection, RuleResult, live, refuse};
+use crate::features::{
+    AnyOp, SetBoard, admin, credentials, files, gaps, join_codes, nodes, retention, rooms, sessions,
+};
+use crate::rule::{Context, Rejection, RuleResult, live, refuse, require};
 use crate::state::Lookup;
 use crate::state::{Change, Rows, State};
 
@@ -62,7 +65,8 @@ fn write<S: State>(state: &mut S, at: Context, auth: Auth, raw: RawOp<'_>) -> Ru
         Auth::Sequenced { device, seq } => {
             apply_once(state, Context { writer: Writer { device, epoch: EPOCH }, seq, ..at }, op)
         }
-        Auth::Device { .. } | Auth::Password { .. } | Auth::Operator | Auth::Anonymous => apply_op(state, at, op),
+        Auth::Device { device } => apply_for_device(state, at, device, op),
+        Auth::Password { .. } | Auth::Operator | Auth::Anonymous => apply_op(state, at, op),
     }
 }
 
@@ -94,6 +98,35 @@ fn apply_op<S: State>(state: &mut S, at: Context, op: Option<AnyOp<'_>>) -> Rule
     op.filter(AnyOp::validate).ok_or(Rejection::Refused(Refusal::Malformed))?.apply(state, at)
 }
 
+/// Applies an op from a logged-in device.
+fn apply_for_device<S: State>(state: &mut S, at: Context, device: u64, op: Option<AnyOp<'_>>) -> RuleResult<S> {
+    if at.has_0_3_rules() && state.device(device)?.is_some_and(|found| found.board) {
+        require(op.as_ref().is_none_or(|op| is_for_boards(op, at.user, device)), AdminRefusal::IsBoard)?;
+    }
+    apply_op(state, at, op)
+}
+
+/// Whether a board may make a write. Anybody who can reach a board can read its key, so the key has none of the powers of
+/// its account. An op that is not listed here is refused.
+fn is_for_boards(op: &AnyOp<'_>, user: u64, device: u64) -> bool {
+    match op {
+        AnyOp::SendMessage(_)
+        | AnyOp::OpenConversation(_)
+        | AnyOp::AdvanceReceipts(_)
+        | AnyOp::RaiseAlarmWithKey(_)
+        | AnyOp::Void(_) => true,
+        // A drill would look like an alarm that need not be taken seriously.
+        AnyOp::RaiseAlarm(alarm) => !alarm.is_drill,
+        // Without a conversation it only uses up a sequence number.
+        AnyOp::ClearView(clear) => clear.conversation == 0,
+        AnyOp::SetRole(set) => set.role == Role::Member && !set.demote && set.users.iter().all(|&id| id == user),
+        AnyOp::RevokeDevice(revoke) => revoke.device == device,
+        // The retry of a declaration under a new number.
+        AnyOp::SetBoard(board) => *board == SetBoard::Declare,
+        _ => false,
+    }
+}
+
 /// Applies an op if `at.seq` is the next sequence number of the device `at.writer`, and answers a retry.
 fn apply_once<S: State>(state: &mut S, at: Context, op: Option<AnyOp<'_>>) -> RuleResult<S> {
     let Context { writer, seq, .. } = at;
@@ -105,7 +138,7 @@ fn apply_once<S: State>(state: &mut S, at: Context, op: Option<AnyOp<'_>>) -> Ru
         SeqCheck::Gap | SeqCheck::Stale => return Err(Rejection::Refused(Refusal::DeviceSequenceGap)),
     }
     // A refusal consumes the number too, so that the next write need not wait for one that can never be applied.
-    let outcome = into_outcome(apply_op(state, at, op))?;
+    let outcome = into_outcome(apply_for_device(state, at, writer.device, op))?;
     let kept = postcard::to_vec(std::slice::from_ref(&outcome)).expect("outcomes always encode");
     state.write(&Change::WriterMoved { writer, last_seq: seq, kept: &kept, kept_first: seq, kept_count: 1 })?;
     Ok(outcome)

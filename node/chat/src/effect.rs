@@ -413,6 +413,13 @@ impl Effects {
             | Change::CredentialsRedated { .. }
             | Change::BackupRequested
             | Change::BoardDeclared { .. }
+            | Change::AlarmSet { .. }
+            | Change::RollCallBegun { .. }
+            | Change::RollCallAdopted { .. }
+            | Change::AttendanceSet { .. }
+            | Change::RollCallErased { .. }
+            | Change::AlertSet { .. }
+            | Change::AlertsDropped { .. }
             | Change::FileBegun { .. }
             | Change::FileStored(_)
             | Change::FileDropped(_)

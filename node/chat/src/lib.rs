@@ -41,6 +41,7 @@
 
 pub mod admin;
 pub mod alarm;
+pub mod alert;
 pub mod apply;
 pub mod credential;
 pub mod dedup;
@@ -58,3 +59,4 @@ pub mod rule;
 pub mod sign_in;
 pub mod state;
 pub mod time;
+mod upgrade;

@@ -35,6 +35,18 @@ pub struct Room {
     pub alarms: Alarms,
 }
 
+impl Room {
+    /// Whether ordinary members may raise alarms, if the room has those.
+    pub fn lets_members_raise(&self) -> bool {
+        !self.public && !self.announce
+    }
+
+    /// Whether a user with this role may end the latest alarm and read its roll call.
+    pub fn is_in_charge(&self, user: u64, role: Role) -> bool {
+        self.alarms.wire().is_some_and(|alarm| alarm.is_managed_by(user, role, self.lets_members_raise()))
+    }
+}
+
 /// Retention period of a room, and how far its messages have expired.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Retention {

@@ -17,7 +17,8 @@ use wire::v2::request::Method;
 pub use self::change::Change;
 pub use self::rows::*;
 use crate::admin::{ImportKey, ImportProgress, Invitation, Report};
-use crate::alarm::{Alarm, AnswerCounts};
+use crate::alarm::{Alarm, AnswerCounts, Attendance};
+use crate::alert::AlertKey;
 use crate::credential::StoredCredential;
 use crate::file::File;
 use crate::message::Details;
@@ -127,6 +128,9 @@ pub trait Rows: Lookup + Sized {
     /// Ids of the next new rows.
     fn next_ids(&self) -> NextIds;
 
+    /// Highest cluster version of the entries before this one.
+    fn cluster_version(&self) -> u16;
+
     /// Number of the newest message that a conversation or room ever had. 0 if there was none, or if there is no such
     /// conversation.
     fn last_number(&self, conversation: u64) -> Result<u64, Self::Error>;
@@ -165,8 +169,43 @@ pub trait Rows: Lookup + Sized {
     /// among those the highest role, then the longest-standing. Never a webhook.
     fn successor(&self, room: u64, user: u64) -> Result<Option<(u64, Membership)>, Self::Error>;
 
-    /// The figures of the roll call for the latest alarm of a room. It reads all members, in about 4 ms for 5,000.
-    fn answer_counts(&self, room: u64, alarm: &Alarm) -> Result<AnswerCounts, Self::Error>;
+    /// The member who is first in line to own an alarm room: as for [`Rows::successor`], but only a person who is a
+    /// moderator, an owner or an administrator.
+    fn alarm_room_successor(&self, room: u64) -> Result<Option<(u64, Membership)>, Self::Error>;
+
+    /// The latest alarm of every room that has had one, by ascending room id.
+    fn latest_alarms(&self) -> Result<Vec<(u64, Alarm)>, Self::Error>;
+
+    /// The alarm with this number, unless it was erased.
+    fn alarm(&self, room: u64, number: u64) -> Result<Option<Alarm>, Self::Error>;
+
+    /// The open alarms of a room, the oldest first.
+    fn open_alarms(&self, room: u64) -> Result<Vec<Alarm>, Self::Error>;
+
+    /// The alarm with which a fault of `sender` has last rung, unless the fault is over.
+    fn alarm_of_alert(&self, room: u64, sender: u64, key: AlertKey) -> Result<Option<Alarm>, Self::Error>;
+
+    /// A person's line in the roll call of an alarm; `None` if they are not in it.
+    fn attendance(&self, room: u64, number: u64, user: u64) -> Result<Option<Attendance>, Self::Error>;
+
+    /// Ids of the people in a roll call who can still see its alarm and are not suspended, in ascending order.
+    fn alerted(&self, room: u64, number: u64) -> Result<Vec<u64>, Self::Error>;
+
+    /// The figures of a roll call. It reads all of its people.
+    fn answer_counts(&self, room: u64, number: u64) -> Result<AnswerCounts, Self::Error>;
+
+    /// The same as release 0.2.0 has derived them for the latest alarm, from the room's members and their records.
+    fn answer_counts_in_0_2(&self, room: u64, alarm: &Alarm) -> Result<AnswerCounts, Self::Error>;
+
+    /// Ids of the users whose answer record for a room names the alarm with this number, in ascending order.
+    fn holders_of_answers(&self, room: u64, number: u64) -> Result<Vec<u64>, Self::Error>;
+
+    /// Ids of the moderators and owners of a room who are neither bots nor suspended, in ascending order.
+    fn moderators(&self, room: u64) -> Result<Vec<u64>, Self::Error>;
+
+    /// Whether a room has a member besides `sender` who could receive an alarm: not a webhook, a board's bot or a
+    /// suspended account.
+    fn has_recipient(&self, room: u64, sender: u64) -> Result<bool, Self::Error>;
 
     /// Whether a bot or a webhook is a moderator or an owner of a room.
     fn has_moderator_bot(&self, room: u64) -> Result<bool, Self::Error>;

@@ -54,7 +54,7 @@ fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> En
         9 => ops::mark(conversation, number + bits % 2, number),
         10 => ops::clear(conversation, number),
         12 if d && a => prepare(&SetAlarms { conversation, mode: bits % 3, silent: b, seq }),
-        14 if d && a => prepare(&RaiseAlarm { conversation, text, drill: b, seq }),
+        14 if d && a => prepare(&RaiseAlarm { conversation, text, drill: b, key: "", seq }),
         15 if d && a => prepare(&EndAlarm { conversation, number, seq }),
         11 if c => prepare(&SetStatus { status: text, seq }),
         12 if c => prepare(&Hide { conversation, on: a || b, seq }),

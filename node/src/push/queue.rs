@@ -72,6 +72,8 @@ pub(super) enum Subject {
     AlarmEnd {
         number: u64,
     },
+    /// Tells those in charge of the room's alarm who needs help.
+    Help,
     /// Stops the [siren](super::sirens) of the ntfy app, and shows nothing.
     SirenStop,
 }
@@ -93,7 +95,7 @@ impl Subject {
 /// The urgency of a push. A smaller value is more urgent, and is sent first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Priority {
-    /// The push is for an alarm or its end. It is also sent while its push service is paused.
+    /// The push is for an alarm, its end, or a call for help. It is also sent while its push service is paused.
     Alarm,
     /// The push stops a siren. It is treated like an alarm, but never delays one.
     SirenStop,

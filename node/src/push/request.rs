@@ -15,10 +15,11 @@ use http::{HeaderMap, Request, StatusCode};
 use hyper::body::Bytes;
 use i18n::{Text, text};
 use markup::format::Formatted;
-use node_storage::query::alarms::AlarmAnnouncement;
+use node_storage::query::alarms::{AlarmAnnouncement, HelpAnnouncement};
 use node_storage::query::push::Announcement;
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair};
+use serde::Serialize;
 use serde_json::{Value, json};
 use web_push_native::p256::PublicKey;
 use wire::v2::alarm::without_prefix;
@@ -87,10 +88,19 @@ pub(super) struct Content {
     text: Line,
     /// A neutral phrase such as "New message", which replaces `text` if the user or the operator hides message texts.
     summary: Line,
-    /// The alarm whose start or end the notification announces.
-    alarm: Option<Alarm>,
+    /// The alarm that the notification is about, and what it says about that.
+    alarm: Option<(Alarm, AlarmNews)>,
     /// ntfy's id for the notification. A later one with the same id replaces it, but makes no sound while it is shown.
     sequence_id: Option<String>,
+}
+
+/// What a notification says about an alarm. It is the key `alarm` of a Web Push payload.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum AlarmNews {
+    Ringing,
+    Ended,
+    Help,
 }
 
 /// One line of a notification.
@@ -195,6 +205,7 @@ impl Content {
             (Some(sender), Some(message)) => {
                 Line::verbatim(&format!("{sender}: {}", without_prefix(&shown_text(message), alarm.is_drill)))
             }
+            (Some(_), None) if alarm.end.is_none() => Line::phrase(summary),
             (Some(name), None) if alarm.end.is_some_and(|end| end.is_answer) => {
                 Line::naming(text!(context: "push", "{name} is on it."), &name)
             }
@@ -206,18 +217,39 @@ impl Content {
             title: Line::naming(title, &format!("#{room}")),
             text,
             summary: Line::phrase(summary),
-            alarm: Some(*alarm),
+            alarm: Some((*alarm, if alarm.end.is_none() { AlarmNews::Ringing } else { AlarmNews::Ended })),
+            sequence_id: None,
+        }
+    }
+
+    /// The notification that tells somebody in charge of an alarm who needs help.
+    pub(super) fn of_help(HelpAnnouncement { conversation, room, alarm, people, more }: &HelpAnnouncement) -> Content {
+        let title = if alarm.is_drill {
+            text!(context: "push", "Drill: help needed in {name}")
+        } else {
+            text!(context: "push", "🆘 Help needed in {name}")
+        };
+        let mut names = Vec::from_iter(people.iter().map(display_name));
+        if *more {
+            names.push("…".to_owned());
+        }
+        Content {
+            message: Some(MessagePosition { conversation: *conversation, number: alarm.number }),
+            title: Line::naming(title, &format!("#{room}")),
+            text: Line::verbatim(&names.join(", ")),
+            summary: Line::phrase(text!(context: "push", "Somebody needs help. Open the roll call.")),
+            alarm: Some((*alarm, AlarmNews::Help)),
             sequence_id: None,
         }
     }
 
     /// The alarm that the notification is about, if any.
     pub(super) fn alarm(&self) -> Option<Alarm> {
-        self.alarm
+        self.alarm.map(|(alarm, _)| alarm)
     }
 
     fn is_ringing(&self) -> bool {
-        self.alarm.is_some_and(|alarm| alarm.end.is_none())
+        self.alarm.is_some_and(|(_, news)| news == AlarmNews::Ringing)
     }
 
     /// Whether the notification starts the siren of the ntfy app.
@@ -400,7 +432,7 @@ impl RequestBuilder {
             "body": content.text_for(subscription).english,
             "body_wording": content.text_for(subscription).wording(),
             "silent": subscription.is_silent,
-            "alarm": content.alarm.map(|_| if content.is_ringing() { "ringing" } else { "ended" }),
+            "alarm": content.alarm.map(|(_, news)| news),
         });
         let mut payload = payload.to_string().into_bytes();
         payload.resize(PAYLOAD_BYTES, b' ');

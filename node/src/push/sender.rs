@@ -625,6 +625,11 @@ fn notification_for(reader: &StateReader, entry: &Entry, now_ms: u64) -> Result<
         }));
     }
 
+    if subject == Subject::Help {
+        let announcement = reader.help_announcement(user, conversation)?;
+        return Ok(announcement.map(|found| Notification { content: Content::of_help(&found), trace: None }));
+    }
+
     let Some(announcement) = reader.alarm_announcement(user, conversation, now_ms)? else { return Ok(None) };
     let alarm = announcement.alarm;
     // If the alarm has ended or was replaced meanwhile, another round tells of that.

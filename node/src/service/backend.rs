@@ -41,6 +41,15 @@ use super::rate_limits::{Offenders, RateLimits};
 use crate::connection::bridge::{Answers, Origin};
 use crate::{push, turn};
 
+/// Identifies an alarm that is open.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct OpenAlarm {
+    /// Id of its room.
+    pub(crate) room: u64,
+    /// Number of its message.
+    pub(crate) number: u64,
+}
+
 /// Longest message that is stored beyond the limits because it may raise an alarm. A monitoring system's alert fits.
 const POSSIBLE_ALARM_BYTES_MAX: usize = 8 << 10;
 
@@ -63,6 +72,11 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
 
     /// Whether the room with this id is an alarm room, as of this node's last applied entry.
     fn is_alarm_room(&self, room: u64) -> bool;
+
+    /// The latest alarm of each room in which one is open, as of this node's last applied entry.
+    fn open_alarms(&self) -> Vec<OpenAlarm> {
+        Vec::new()
+    }
 
     /// Whether this process made a write.
     fn made(&self, by: Writer) -> bool;

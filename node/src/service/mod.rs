@@ -84,7 +84,7 @@ use node_consensus::trust::chains::Chains;
 use node_storage::query_pool::Queries;
 use node_storage::tables::usage::Quota;
 
-use self::backend::{Backend, Cluster, Health, MemberHealth, NodeAddress};
+use self::backend::{Backend, Cluster, Health, MemberHealth, NodeAddress, OpenAlarm};
 use self::downloads::{BackupSource, DownloadRefusal};
 use self::legacy::Legacy;
 use self::sessions::{Session, Sessions};
@@ -288,6 +288,11 @@ impl Cluster for RealCluster {
         self.consensus.alarm_rooms.borrow().get(&room).is_some_and(|alarms| alarms.settings.is_some())
     }
 
+    fn open_alarms(&self) -> Vec<OpenAlarm> {
+        let rooms = self.consensus.alarm_rooms.borrow();
+        rooms.iter().filter_map(|(&room, alarms)| Some(OpenAlarm { room, number: alarms.open()?.number })).collect()
+    }
+
     fn made(&self, by: Writer) -> bool {
         self.consensus.proposer.made(by)
     }
@@ -428,6 +433,7 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
         let mut device_expiry = tokio::time::interval_at(first_report, DEVICE_EXPIRY_INTERVAL);
         let mut board_reports = tokio::time::interval(BOARD_REPORT_INTERVAL);
         board_reports.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut unreachable = maintenance::unreachable::Checks::default();
         loop {
             let deadline = self.v2.deadline();
             let clock = self.backend.clock;
@@ -456,6 +462,9 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                 _ = ticks.tick() => {
                     self.v2.note_time(clock.monotonic());
                     self.backend.report_refusals();
+                    if leadership.as_ref().is_some_and(|known| known.leader_for_clients() == Some(known.node())) {
+                        unreachable.poll(&self.backend, || self.v2.online_users());
+                    }
                     if self.backend.cluster.is_on_standby() {
                         self.send_clients_away();
                     }

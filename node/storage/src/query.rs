@@ -19,6 +19,7 @@ pub mod mentions;
 pub mod people;
 pub mod push;
 pub mod revisions;
+pub mod roll_calls;
 pub mod rooms;
 pub mod sign_in;
 pub mod sync;

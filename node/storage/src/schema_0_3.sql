@@ -1,1 +1,40 @@
 -- What release 0.3.0 adds to the schema. It follows the conventions of schema.sql.
+
+---- Alarms (docs/adr/0079) ----
+
+-- Every alarm that was not erased. It outlives its message.
+CREATE TABLE alarms (
+    room     INTEGER NOT NULL REFERENCES rooms (id),
+    -- Number of its message.
+    number   INTEGER NOT NULL,
+    is_open  INTEGER NOT NULL,
+    -- A `chat_state::alarm::Alarm` in postcard.
+    alarm    BLOB    NOT NULL,
+    PRIMARY KEY (room, number)
+) WITHOUT ROWID;
+CREATE INDEX open_alarms ON alarms (room, number) WHERE is_open;
+
+-- The people in the roll call of each alarm, with the fields of a `chat_state::alarm::Attendance`.
+CREATE TABLE attendance (
+    room             INTEGER NOT NULL,
+    number           INTEGER NOT NULL,
+    user             INTEGER NOT NULL REFERENCES users (id),
+    -- Number of a `wire::v2::alarm::AlarmAnswer`; 0 for none.
+    answer           INTEGER NOT NULL DEFAULT 0,
+    delay_s          INTEGER NOT NULL DEFAULT 0,
+    by               INTEGER NOT NULL DEFAULT 0,
+    called_for_help  INTEGER NOT NULL DEFAULT 0,
+    unreachable      INTEGER NOT NULL DEFAULT 0,
+    PRIMARY KEY (room, number, user)
+) WITHOUT ROWID;
+
+-- The faults that have rung and are not known to be over, each with the number of its latest alarm.
+CREATE TABLE alerts (
+    room    INTEGER NOT NULL,
+    sender  INTEGER NOT NULL REFERENCES users (id),
+    -- A `chat_state::alert::AlertKey`.
+    key     BLOB    NOT NULL,
+    number  INTEGER NOT NULL,
+    PRIMARY KEY (room, sender, key)
+) WITHOUT ROWID;
+CREATE INDEX alerts_by_message ON alerts (room, number);

@@ -1261,6 +1261,8 @@ pub struct AccountInfo {
     pub board: bool,
     #[prost(uint64, tag = "13")]
     pub heard_ms: u64,
+    #[prost(string, repeated, tag = "14")]
+    pub alarm_rooms: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1461,6 +1463,14 @@ pub struct Alarm {
     pub by: u64,
     #[prost(bool, tag = "9")]
     pub answered: bool,
+    #[prost(uint64, tag = "10")]
+    pub earlier: u64,
+    #[prost(uint64, tag = "11")]
+    pub first: u64,
+    #[prost(uint64, tag = "12")]
+    pub in_charge: u64,
+    #[prost(bool, tag = "13")]
+    pub everybody: bool,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1489,6 +1499,8 @@ pub struct RaiseAlarmRequest {
     pub drill: bool,
     #[prost(uint64, tag = "4")]
     pub seq: u64,
+    #[prost(string, tag = "5")]
+    pub key: ::prost::alloc::string::String,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1529,6 +1541,22 @@ pub struct GetRollCallRequest {
     pub conversation: u64,
     #[prost(uint64, tag = "2")]
     pub after: u64,
+    #[prost(uint64, tag = "3")]
+    pub number: u64,
+    #[prost(bool, tag = "4")]
+    pub needs_help: bool,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct EraseRollCallRequest {
+    #[prost(uint64, tag = "1")]
+    pub conversation: u64,
+    #[prost(uint64, tag = "2")]
+    pub number: u64,
+    #[prost(uint64, tag = "3")]
+    pub seq: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1565,6 +1593,8 @@ pub struct RollCallEntry {
     pub by: u64,
     #[prost(bool, tag = "5")]
     pub unreachable: bool,
+    #[prost(bool, tag = "6")]
+    pub helped: bool,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1964,6 +1994,8 @@ pub struct Lost {
     pub stale: bool,
     #[prost(string, repeated, tag = "3")]
     pub webhooks: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(string, repeated, tag = "4")]
+    pub alarm_rooms: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1972,7 +2004,7 @@ pub struct Lost {
 pub struct WriteRequest {
     #[prost(
         oneof = "write_request::Write",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35"
     )]
     pub write: ::core::option::Option<write_request::Write>,
 }
@@ -2050,6 +2082,8 @@ pub mod write_request {
         EndAlarm(super::EndAlarmRequest),
         #[prost(message, tag = "34")]
         SetMeetingUrl(super::SetMeetingUrlRequest),
+        #[prost(message, tag = "35")]
+        EraseRollCall(super::EraseRollCallRequest),
     }
 }
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -2378,6 +2412,10 @@ pub enum AdminAct {
     ReplaceServer = 44,
     SetAlarms = 45,
     SetMeetingUrl = 46,
+    RaiseAlarm = 47,
+    EndAlarm = 48,
+    AnswerFor = 49,
+    EraseRollCall = 50,
 }
 impl AdminAct {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2433,6 +2471,10 @@ impl AdminAct {
             Self::ReplaceServer => "ADMIN_ACT_REPLACE_SERVER",
             Self::SetAlarms => "ADMIN_ACT_SET_ALARMS",
             Self::SetMeetingUrl => "ADMIN_ACT_SET_MEETING_URL",
+            Self::RaiseAlarm => "ADMIN_ACT_RAISE_ALARM",
+            Self::EndAlarm => "ADMIN_ACT_END_ALARM",
+            Self::AnswerFor => "ADMIN_ACT_ANSWER_FOR",
+            Self::EraseRollCall => "ADMIN_ACT_ERASE_ROLL_CALL",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2485,6 +2527,10 @@ impl AdminAct {
             "ADMIN_ACT_REPLACE_SERVER" => Some(Self::ReplaceServer),
             "ADMIN_ACT_SET_ALARMS" => Some(Self::SetAlarms),
             "ADMIN_ACT_SET_MEETING_URL" => Some(Self::SetMeetingUrl),
+            "ADMIN_ACT_RAISE_ALARM" => Some(Self::RaiseAlarm),
+            "ADMIN_ACT_END_ALARM" => Some(Self::EndAlarm),
+            "ADMIN_ACT_ANSWER_FOR" => Some(Self::AnswerFor),
+            "ADMIN_ACT_ERASE_ROLL_CALL" => Some(Self::EraseRollCall),
             _ => None,
         }
     }
@@ -3823,6 +3869,27 @@ pub mod chat_client {
                 .insert(GrpcMethod::new("samira.v2.Chat", "GetRollCall"));
             self.inner.unary(req, path, codec).await
         }
+        pub async fn erase_roll_call(
+            &mut self,
+            request: impl tonic::IntoRequest<super::EraseRollCallRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/EraseRollCall",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "EraseRollCall"));
+            self.inner.unary(req, path, codec).await
+        }
         pub async fn get_picture(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPictureRequest>,
@@ -4343,6 +4410,10 @@ pub mod chat_server {
             &self,
             request: tonic::Request<super::GetRollCallRequest>,
         ) -> std::result::Result<tonic::Response<super::RollCall>, tonic::Status>;
+        async fn erase_roll_call(
+            &self,
+            request: tonic::Request<super::EraseRollCallRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
         async fn get_picture(
             &self,
             request: tonic::Request<super::GetPictureRequest>,
@@ -7116,6 +7187,51 @@ pub mod chat_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = GetRollCallSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/EraseRollCall" => {
+                    #[allow(non_camel_case_types)]
+                    struct EraseRollCallSvc<T: Chat>(pub Arc<T>);
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::EraseRollCallRequest>
+                    for EraseRollCallSvc<T> {
+                        type Response = super::Done;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::EraseRollCallRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::erase_roll_call(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = EraseRollCallSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -1,6 +1,7 @@
 //! Goldens of the messages and log entries of nodes, with every variant.
 
 use chat_state::alarm::AlarmSettings;
+use chat_state::alert::{Alert, AlertKey};
 use chat_state::credential::StoredCredential;
 use chat_state::features::admin::boards::BoardKey;
 use chat_state::features::import::Item;
@@ -210,6 +211,19 @@ fn ops_match_the_goldens() {
             alarm: RaiseAlarm { room: 9, text: "Lockdown", is_drill: true, deadline_ms: 1_795_000_000_000 },
             answer: AnswerAlarm { room: 9, number: 300, answer: AlarmAnswer::NeedsHelp, member: Some(5), was_helped: true },
             end_alarm: EndAlarm { room: 9, number: 300 },
+            erase_roll_call: EraseRollCall { room: 9, number: 300 },
+            note_unreachable: NoteUnreachable { room: 9, number: 300, people: vec![(5, true), (300, false)] },
+            alarm_with_key: RaiseAlarmWithKey {
+                alarm: RaiseAlarm { room: 9, text: "Warm", is_drill: false, deadline_ms: 1_795_000_000_000 },
+                key: AlertKey::of("freezer"),
+            },
+            post_webhook_alert: PostWebhookAlert {
+                message: PostWebhookWithMentions {
+                    post: PostWebhook { digest: HASH, key: None, text: "Warm", mentions_all: false },
+                    people: Vec::new(),
+                },
+                alert: Alert::firing("freezer"),
+            },
             set_calls: SetCalls { on: true },
             set_meeting_url: SetMeetingUrl { url: Some("https://meet.example.org/{id}") },
             bot_set_token: SetBot::SetToken { user: 300, password_hash: StoredCredential::Token("abab") },

@@ -367,7 +367,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Board(request::Board { user: 0, username: "freezer", device: 4_000_000_123, digest: DIGEST, seq: 99 }),
         Request::Boards(request::Skip { skip: 20 }),
         Request::SetAlarms(request::SetAlarms { conversation: 8, mode: 1, silent: true, seq: 100 }),
-        Request::Alarm(request::RaiseAlarm { conversation: 8, text: "Lockdown", drill: true, seq: 101 }),
+        Request::Alarm(request::RaiseAlarm { conversation: 8, text: "Lockdown", drill: true, key: "", seq: 101 }),
         Request::Answer(request::AnswerAlarm {
             conversation: 8,
             number: 41,
@@ -377,7 +377,7 @@ fn requests() -> Vec<Request<'static>> {
             seq: 102,
         }),
         Request::EndAlarm(request::EndAlarm { conversation: 8, number: 41, seq: 103 }),
-        Request::RollCall(request::ReadRollCall { conversation: 8, after: 4 }),
+        Request::RollCall(request::ReadRollCall { conversation: 8, after: 4, ..Default::default() }),
         Request::Signal(Signal {
             conversation: 8,
             kind: SignalKind::Present.number(),
@@ -388,6 +388,9 @@ fn requests() -> Vec<Request<'static>> {
         }),
         Request::Relay(Nothing {}),
         Request::SetMeetingUrl(request::SetMeetingUrl { url: "https://meet.example.org/{id}", seq: 104 }),
+        Request::OpenAlerts(request::ReadAlerts { conversation: 8 }),
+        Request::RollCalls(request::ListRollCalls { conversation: 8, before: 41 }),
+        Request::EraseRollCall(request::EraseRollCall { conversation: 8, number: 41, seq: 105 }),
     ]
 }
 
@@ -468,7 +471,7 @@ fn replies() -> Vec<Reply<'static>> {
             more: false,
             stale: false,
         }),
-        Reply::Lost(reply::Lost { webhooks: list(["Freezer"]), count: 300, stale: true }),
+        Reply::Lost(reply::Lost { webhooks: list(["Freezer"]), count: 300, stale: true, alarm_rooms: Vec::new() }),
         Reply::Unread(reply::Unread { count: 12, stale: false }),
         Reply::Members(reply::Members {
             members: list([
@@ -493,6 +496,7 @@ fn replies() -> Vec<Reply<'static>> {
 fn admin_replies() -> Vec<Reply<'static>> {
     let account = AccountInfo {
         webhooks: vec!["Freezer"],
+        alarm_rooms: Vec::new(),
         person: ALICE,
         admin: true,
         suspended: false,
@@ -715,7 +719,7 @@ fn replies_match_the_goldens() {
                 count: 27,
                 needs_help: 1,
                 people: list([
-                    RollCallEntry { person: ALICE, answer: 2, delay_s: 14, by: 5, unreachable: false },
+                    RollCallEntry { person: ALICE, answer: 2, delay_s: 14, by: 5, ..RollCallEntry::default() },
                     RollCallEntry { person: BOB, unreachable: true, ..RollCallEntry::default() },
                 ]),
                 more: true,
@@ -726,6 +730,23 @@ fn replies_match_the_goldens() {
                 urls: list(["turn:relay.lab"]),
                 username: "1800043200:1",
                 password: "mZ0dKzjIPeD0uJ5gAEhR1i5WkVo=",
+            }),
+            Reply::RollCalls(wire::v2::roll_call::RollCalls {
+                roll_calls: list([wire::v2::roll_call::RollCallSummary {
+                    alarm: wire::v2::alarm::Alarm {
+                        number: 41,
+                        sender: 2,
+                        time_ms: NOON_MS,
+                        mode: 1,
+                        ..Default::default()
+                    },
+                    text: "🚨 Fire",
+                    total: 30,
+                    count: 27,
+                    needs_help: 1,
+                }]),
+                more: true,
+                stale: false,
             }),
         ],
     ]

@@ -22,7 +22,13 @@ fn alarm_is_raised_answered_listed_and_ended() {
         let mode = pb::AlarmMode::RollCall.into();
         call!(root, set_alarms, pb::SetAlarmsRequest { conversation, mode, silent: true, seq: root.seq() }).unwrap();
 
-        let raise = pb::RaiseAlarmRequest { conversation, text: "Muster".into(), drill: true, seq: root.seq() };
+        let raise = pb::RaiseAlarmRequest {
+            conversation,
+            text: "Muster".into(),
+            drill: true,
+            seq: root.seq(),
+            ..Default::default()
+        };
         let number = call!(root, raise_alarm, raise.clone()).unwrap().number;
         assert_eq!(call!(root, raise_alarm, raise).unwrap().number, number, "a retry raises no other alarm");
         let list = call!(bob, list_conversations, pb::ListConversationsRequest { rooms: true, ..Default::default() });
@@ -36,7 +42,7 @@ fn alarm_is_raised_answered_listed_and_ended() {
         let needs_help =
             pb::AnswerAlarmRequest { conversation, number, answer, user: 0, helped: false, seq: bob.seq() };
         call!(bob, answer_alarm, needs_help).unwrap();
-        let read = pb::GetRollCallRequest { conversation, after: 0 };
+        let read = pb::GetRollCallRequest { conversation, ..Default::default() };
         assert_eq!(refusal(call!(bob, get_roll_call, read)).1, Code::NotAllowed.number());
         let roll_call = call!(root, get_roll_call, read).unwrap();
         assert_eq!([roll_call.number, roll_call.total, roll_call.needs_help], [number, 2, 1]);

@@ -208,6 +208,16 @@ impl<'b> Device<'b> {
         self.queue(&send)
     }
 
+    /// Queues an alarm for the alarm room with this id. It keeps its place among the messages, and counts as one. It ends
+    /// in [`Event::Sent`] only if it rings, and otherwise in [`Event::Refused`]. An empty `text` stands for the room's name.
+    ///
+    /// # Errors
+    /// As for [`Device::send`].
+    #[cfg(feature = "rooms")]
+    pub fn raise_alarm(&mut self, room: u64, text: &str) -> Result<(), Refusal> {
+        self.queue(&requests::Alarm { text: if text.is_empty() { " " } else { text }, conversation: room })
+    }
+
     /// Queues a request to join the public room with this id. It keeps its place among the messages, counts as one, and
     /// ends in [`Event::Sent`] or [`Event::Refused`]. Nothing changes if the user is a member already.
     ///
@@ -450,9 +460,15 @@ impl<'b> Device<'b> {
             let send = self.record.oldest();
             // A message queued before a firmware update may not fit a smaller buffer. A blank then consumes its number.
             let blank = blank || send.len() + SEND_ENVELOPE_BYTES > self.outgoing.capacity();
-            let (name, content) =
-                if blank { (const { keys::byte("clear") }, &[][..]) } else { (requests::write_name(send), send) };
-            self.outgoing.request(id, name, &|out| extended(content, const { keys::byte("seq") }, seq, out));
+            let ((name, second_byte), content) = if blank {
+                (const { (keys::byte("clear"), None) }, &[][..])
+            } else {
+                (requests::write_name(send), send)
+            };
+            self.outgoing.request(id, name, &|out| {
+                out.bytes(second_byte.as_slice());
+                extended(content, const { keys::byte("seq") }, seq, out);
+            });
         }
     }
 

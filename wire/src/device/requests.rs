@@ -40,14 +40,28 @@ pub(super) struct Join {
 #[cfg(feature = "rooms")]
 crate::fields! { Join { role, conversation, } }
 
-/// Key of the request whose content is `stored` in the record.
+/// Content of `alarm`. `text` comes first and is never empty, because [`write_name`] recognises it by that.
+#[cfg(feature = "rooms")]
+#[derive(Default)]
+pub(super) struct Alarm<'a> {
+    pub(super) text: &'a str,
+    pub(super) conversation: u64,
+}
+
+#[cfg(feature = "rooms")]
+crate::fields! { Alarm<'a> { text, conversation, } }
+
+/// The one or two bytes of the key of the request whose content is `stored` in the record.
 ///
-/// Firmware without rooms that finds a join there sends it as a message without text, which the node refuses.
-pub(super) const fn write_name(stored: &[u8]) -> u8 {
+/// Firmware without rooms that finds a join there sends it as a message without text, which the node refuses. It sends
+/// an alarm as a message.
+pub(super) const fn write_name(stored: &[u8]) -> (u8, Option<u8>) {
     const ROLE: u8 = keys::byte("role");
+    const TEXT: u8 = keys::byte("text");
     match stored {
-        [_, ROLE, ..] if cfg!(feature = "rooms") => const { keys::byte("set_role") },
-        _ => const { keys::byte("send") },
+        [_, ROLE, ..] if cfg!(feature = "rooms") => const { (keys::byte("set_role"), None) },
+        [_, TEXT, ..] if cfg!(feature = "rooms") => const { keys::split(keys::of("alarm")) },
+        _ => const { (keys::byte("send"), None) },
     }
 }
 

@@ -440,6 +440,8 @@ pub enum AdminRefusal {
         /// Milliseconds until the network may repeat an attempt.
         retry_ms: u64,
     },
+    /// The device is a board, which may not make this write.
+    IsBoard,
 }
 
 /// Reason why a write in a room is refused. Variants are only ever appended.
@@ -522,9 +524,9 @@ pub enum AlarmRefusal {
     TooMany,
     /// The write has reached the leader after its deadline.
     TooLate,
-    /// A bot, or a member who could not end it, would replace a real alarm that is ringing.
+    /// The same alert is ringing already.
     AlreadyRinging,
-    /// A drill, or clearing the user's view, would hide an open alarm.
+    /// The write would hide, erase or end an open alarm.
     StillOpen,
     /// The room has no alarm that the user can see.
     NoAlarm,
@@ -536,12 +538,24 @@ pub enum AlarmRefusal {
     AlreadyAnswered,
     /// The alarm's mode does not accept this answer, or one for somebody else.
     WrongAnswer,
-    /// The user is neither a moderator nor the alarm's sender.
+    /// The user is not in charge of the alarm.
     NotInCharge,
-    /// The person for whom a moderator answers is not a member, or cannot see the alarm.
+    /// The person for whom a moderator answers is not in the roll call.
     NotListed,
     /// A moderator would mark somebody as safe without knowing that they have asked for help.
     NeedsHelp,
     /// Turning on alarms would make the messages of a bot raise them, because it is a moderator.
     BotIsModerator,
+    /// No other member could receive the alarm.
+    Nobody,
+    /// The same alert was answered or ended a short time ago.
+    JustAnswered,
+    /// The room has [`crate::limits::OPEN_ALERTS_MAX`] open alerts.
+    TooManyAlerts,
+    /// A bot would end an alarm that has more than one alert.
+    SeveralAlerts,
+    /// The user was not a member when the alarm was raised.
+    JoinedLater,
+    /// The room has no roll call with this number.
+    NoRollCall,
 }

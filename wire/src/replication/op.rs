@@ -36,6 +36,9 @@ const OTHER_OPS: &[(&str, u16)] = &[
     ("post_webhook_with_mentions", 126),
     ("mark_unread_from", 127),
     ("set_calls", 128),
+    ("alarm_with_key", 129),
+    ("post_webhook_alert", 130),
+    ("note_unreachable", 131),
 ];
 
 /// Cluster version of this release, under which it writes log entries. Every release has a version of its own, and

@@ -346,6 +346,14 @@ pub const KEYS: &[&str] = &[
     "urls",
     "set_meeting_url",
     "meeting_url",
+    "earlier",
+    "first",
+    "in_charge",
+    "everybody",
+    "open_alerts",
+    "roll_calls",
+    "erase_roll_call",
+    "alarm_rooms",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

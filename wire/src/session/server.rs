@@ -59,6 +59,8 @@ pub struct Identity {
     pub device: u64,
     /// Whether the session began without a majority. Requests that need one are then refused.
     pub read_only: bool,
+    /// Whether the device is a board, whose key permits only what a board needs.
+    pub is_board: bool,
 }
 
 /// Reaction of the node to a frame.
@@ -295,7 +297,7 @@ mod tests {
     use super::*;
     use crate::v2::request;
 
-    const USER: Identity = Identity { user: 7, device: 70, read_only: false };
+    const USER: Identity = Identity { user: 7, device: 70, read_only: false, is_board: false };
     const READER: Identity = Identity { read_only: true, ..USER };
 
     fn frame(id: u64, request: Request<'_>) -> FromClient<'_> {

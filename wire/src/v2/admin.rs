@@ -39,6 +39,8 @@ messages! {
         /// When a node has last heard from one of its boards, to about five minutes, in milliseconds since 1970, UTC; 0 for
         /// never.
         heard_ms: u64,
+        /// Names of the alarm rooms of which the user is the only owner.
+        alarm_rooms: List<'a, &'a str> => public,
     }
 
     /// An invitation or a password reset link. One that was used stays listed after it has ended.
@@ -317,6 +319,15 @@ numbered! {
         SetAlarms = 45,
         /// The meeting URL was set, if `value` is 1, or else removed. `name` is its host; the rest may hold a passcode.
         SetMeetingUrl = 46,
+        /// An alarm was raised, or with a `value` of 1 a drill.
+        RaiseAlarm = 47,
+        /// An alarm was ended, or with a `value` of 1 a drill.
+        EndAlarm = 48,
+        /// A moderator has answered a roll call for the user. `value` is the number of the
+        /// [`AlarmAnswer`](super::alarm::AlarmAnswer).
+        AnswerFor = 49,
+        /// A roll call was erased. `value` is the number of its alarm.
+        EraseRollCall = 50,
     }
 }
 

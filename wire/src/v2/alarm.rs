@@ -3,6 +3,7 @@
 #[cfg(doc)]
 use super::Request;
 use super::content::{messages, numbered};
+use super::room::Role;
 use crate::limits::ALARM_RINGING_MS;
 
 /// What the message of an alarm begins with, so that it stands out in the history and in clients that know no alarms.
@@ -10,6 +11,14 @@ pub const ALARM_PREFIX: &str = "🚨 ";
 
 /// What the message of a drill begins with.
 pub const DRILL_PREFIX: &str = "[Drill] ";
+
+/// Table of the records that tell those in charge of a call for help. The key is the room, and the value changes with
+/// every call.
+pub const HELP_TABLE: &str = "alarm_help";
+
+/// Table of the records of members who have joined a room while an alarm was open, and cannot answer it. The key is the
+/// room, and the value is the [`Alarm::number`].
+pub const LATECOMER_TABLE: &str = "alarm_late";
 
 /// The text of an alarm's message without its prefix, for a place that already says what kind of alarm it is.
 #[must_use]
@@ -20,9 +29,10 @@ pub fn without_prefix(text: &str, is_drill: bool) -> &str {
 numbered! {
     /// How the alarms of a room are answered.
     AlarmMode {
-        /// Everybody says whether they are safe. The alarm lasts until a moderator or its sender ends it.
+        /// Everybody says whether they are safe. The alarm lasts until somebody who is in charge ends it.
         RollCall = 1,
-        /// The first answer ends the alarm. Members who have muted the room are off duty, and are not notified.
+        /// The first answer ends the alarm. Members who have muted the room are off duty, and are notified only
+        /// if nobody else would be.
         FirstAnswer = 2,
     }
 }
@@ -51,7 +61,8 @@ impl AlarmMode {
 }
 
 messages! {
-    /// The latest alarm of a room. Its text is that of its message.
+    /// An alarm of a room. Its text is that of its message. If an alarm was open when it was raised, it carries on the
+    /// alerts of that one.
     #[derive(Copy, Eq)]
     Alarm as OwnedAlarm {
         /// Number of the alarm's message, which also identifies the alarm.
@@ -72,13 +83,21 @@ messages! {
         by: u64,
         /// Whether an answer of the user `by` has ended it.
         answered: bool,
+        /// Number of earlier alerts that are open with it.
+        earlier: u64,
+        /// Number of the message of the oldest of those; 0 if there is none.
+        first: u64,
+        /// Id of the user who has raised the first alert, unless that is `sender`.
+        in_charge: u64,
+        /// Whether it also rings for those who have muted the room, because nobody is on duty.
+        everybody: bool,
     }
 
     /// Content of [`Request::SetAlarms`].
     SetAlarms {
         /// Id of the room.
         conversation: u64,
-        /// Number of an [`AlarmMode`]; 0 turns alarms off, and ends an open one.
+        /// Number of an [`AlarmMode`]; 0 turns alarms off.
         mode: u64,
         /// Whether the room's alarms make no sound.
         silent: bool,
@@ -94,6 +113,8 @@ messages! {
         text: &'a str => private,
         /// Whether it is a drill.
         drill: bool,
+        /// The sender's name for what has happened. A repeat of an alert with this name does not ring again.
+        key: &'a str => private,
         /// Sequence number of the write.
         seq: u64,
     }
@@ -102,7 +123,7 @@ messages! {
     AnswerAlarm {
         /// Id of the room.
         conversation: u64,
-        /// [`Alarm::number`] of the open alarm.
+        /// [`Alarm::number`] of the alarm that the user has seen. The answer covers no later alert.
         number: u64,
         /// Number of an [`AlarmAnswer`].
         answer: u64,
@@ -124,12 +145,10 @@ messages! {
         seq: u64,
     }
 
-    /// Content of [`Request::RollCall`].
-    ReadRollCall {
+    /// Content of [`Request::OpenAlerts`].
+    ReadAlerts {
         /// Id of the room.
         conversation: u64,
-        /// The reply begins above this user id.
-        after: u64,
     }
 }
 
@@ -146,8 +165,29 @@ impl Alarm {
     /// Whether the alarm still notifies those who have not answered. `now_ms` is the cluster's time.
     #[must_use]
     pub const fn is_ringing(&self, now_ms: u64) -> bool {
+        self.is_open() && (self.is_recent(now_ms) || self.mode == AlarmMode::FirstAnswer.number())
+    }
+
+    /// Whether the alarm is young enough to ring at full rate. After that, a first-answer alarm only reminds, every
+    /// [`crate::limits::ALARM_REMINDER_MS`].
+    #[must_use]
+    pub const fn is_recent(&self, now_ms: u64) -> bool {
         // An alarm that is dated in the future, because the clocks were set back, must not ring until that date.
-        self.is_open() && now_ms.abs_diff(self.time_ms) < ALARM_RINGING_MS
+        now_ms.abs_diff(self.time_ms) < ALARM_RINGING_MS
+    }
+
+    /// Number of the message of the oldest alert that is open with this alarm, which may be its own.
+    #[must_use]
+    pub const fn oldest_alert(&self) -> u64 {
+        if self.first == 0 { self.number } else { self.first }
+    }
+
+    /// Whether a member may end the alarm and read its roll call. Besides the moderators, that is whoever has raised its
+    /// first alert, for as long as they could raise another.
+    #[must_use]
+    pub fn is_managed_by(&self, user: u64, role: Role, members_may_raise: bool) -> bool {
+        let in_charge = if self.in_charge == 0 { self.sender } else { self.in_charge };
+        role >= Role::Moderator || (role.is_member() && user == in_charge && members_may_raise)
     }
 
     /// Whether this alarm keeps an `other` one, or itself, from making a sound. A drill never silences a real alarm.
@@ -222,7 +262,14 @@ mod tests {
     }
 
     #[test]
-    fn alarm_rings_for_a_limited_time_or_until_it_ends() {
+    fn first_answer_alarm_rings_until_it_ends() {
+        let alarm = Alarm { mode: AlarmMode::FirstAnswer.number(), ..Alarm::default() };
+        assert!(alarm.is_ringing(100 * ALARM_RINGING_MS));
+        assert!(!Alarm { ended_ms: 1, ..alarm }.is_ringing(1));
+    }
+
+    #[test]
+    fn roll_call_rings_for_a_limited_time_or_until_it_ends() {
         let alarm = Alarm { time_ms: 5 * ALARM_RINGING_MS, ..Alarm::default() };
         assert!(alarm.is_ringing(6 * ALARM_RINGING_MS - 1));
         assert!(!alarm.is_ringing(6 * ALARM_RINGING_MS));

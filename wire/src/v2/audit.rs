@@ -6,6 +6,7 @@
 use core::fmt;
 
 use super::admin::{AdminAct, AuditEntry, Setting, SignupMode};
+use super::alarm::AlarmAnswer;
 use super::room::Role;
 
 /// An English sentence with placeholders, such as `{by} suspended {user}`. [`AuditEntry::values`] lists those.
@@ -163,6 +164,15 @@ impl<'a> AuditEntry<'a> {
             AdminAct::DownloadBackup => text!("{by} downloaded a backup"),
             AdminAct::SetAlarms if value == 0 => text!("{by} turned off alarms in the room \"{room}\""),
             AdminAct::SetAlarms => text!("{by} set up alarms in the room \"{room}\""),
+            AdminAct::RaiseAlarm if value == 0 => text!("{by} raised an alarm in the room \"{room}\""),
+            AdminAct::RaiseAlarm => text!("{by} started a drill in the room \"{room}\""),
+            AdminAct::EndAlarm if value == 0 => text!("{by} ended an alarm in the room \"{room}\""),
+            AdminAct::EndAlarm => text!("{by} ended a drill in the room \"{room}\""),
+            AdminAct::AnswerFor if value == AlarmAnswer::Safe.number() => {
+                text!("{by} marked {user} as safe in the room \"{room}\"")
+            }
+            AdminAct::AnswerFor => text!("{by} marked {user} as needing help in the room \"{room}\""),
+            AdminAct::EraseRollCall => text!("{by} erased a roll call in the room \"{room}\""),
             AdminAct::SetMeetingUrl if value == 0 => text!("{by} removed the meeting URL"),
             AdminAct::SetMeetingUrl if self.name.is_empty() => text!("{by} set the meeting URL"),
             AdminAct::SetMeetingUrl => text!("{by} set the meeting URL to an address at {name}"),

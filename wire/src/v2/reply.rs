@@ -8,7 +8,7 @@ use super::item::{
     Conversation as Summary, Deleted, Device, Mark, Member, Message, Node, Person, Record, Revised, Token,
 };
 use super::request::Nothing;
-use super::roll_call::RollCall;
+use super::roll_call::{RollCall, RollCalls};
 use super::{Code, List};
 
 super::frame::bodies! {
@@ -78,6 +78,8 @@ super::frame::bodies! {
         mentioned: Mentioned(Mentioned<'a>),
         /// Answers `roll_call` with a part of the list.
         roll_call: RollCall(RollCall<'a>),
+        /// Answers `roll_calls`.
+        roll_calls: RollCalls(RollCalls<'a>),
         /// Answers `signal`. It does not mean that anybody has received the signal.
         signalled: Signalled(listing!(Signalled, 'a)),
         /// Answers `relay`.
@@ -296,6 +298,8 @@ messages! {
         stale: bool,
         /// Names of the webhooks that end with the account.
         webhooks: List<'a, &'a str> => public,
+        /// Names of the alarm rooms of which the user is the only owner.
+        alarm_rooms: List<'a, &'a str> => public,
     }
 
     /// Content of [`Reply::Unread`].

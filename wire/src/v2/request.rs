@@ -11,13 +11,14 @@ pub use self::profiles::*;
 pub use self::push::*;
 pub use self::sign_in::*;
 use super::List;
-pub use super::alarm::{AnswerAlarm, EndAlarm, RaiseAlarm, ReadRollCall, SetAlarms};
+pub use super::alarm::{AnswerAlarm, EndAlarm, RaiseAlarm, ReadAlerts, SetAlarms};
 use super::call::Signal;
 use super::content::{listing, messages};
 use super::file::{Attachment, Blob};
 pub use super::file::{Discard, Fetch};
 use super::item::{Mark, Token};
 pub use super::meeting::SetMeetingUrl;
+pub use super::roll_call::{EraseRollCall, ListRollCalls, ReadRollCall};
 use super::room::Room;
 pub use super::room::Webhook;
 use super::rule::{Effect, Rule, Stage};
@@ -289,13 +290,13 @@ requests! {
     boards: Boards(Skip) => accounts, LoggedIn open None;
     /// For administrators: makes a room an alarm room, or an ordinary one again.
     set_alarms: SetAlarms(SetAlarms) => done, LoggedIn open IdempotentWrite, SetAlarms, log 45;
-    /// Raises an alarm in an alarm room, in place of the current one.
+    /// Raises an alarm in an alarm room. If one is open, the new alert joins it.
     alarm: Alarm(RaiseAlarm<'a>) => sent, LoggedIn open IdempotentWrite, RaiseAlarm, log 46;
     /// Answers the open alarm of a room, or changes the answer.
     answer: Answer(AnswerAlarm) => done, LoggedIn open IdempotentWrite, AnswerAlarm, log 47;
-    /// For moderators and the alarm's sender: ends an alarm.
+    /// For those in charge of an alarm: ends it.
     end_alarm: EndAlarm(EndAlarm) => done, LoggedIn open IdempotentWrite, EndAlarm, log 48;
-    /// For moderators and the alarm's sender: lists who has answered the latest alarm of a room, and who has not.
+    /// For those in charge of an alarm: lists who has answered it, and who has not.
     roll_call: RollCall(ReadRollCall) => roll_call, LoggedIn open None, GetRollCall;
     /// Sends a signal to the others in a call. Never stored.
     signal: Signal(Signal<'a>) => signalled, LoggedIn open None;
@@ -303,6 +304,12 @@ requests! {
     relay: Relay(Nothing) => relay, LoggedIn secret None;
     /// For administrators: sets or removes the URL that clients post to start a meeting.
     set_meeting_url: SetMeetingUrl(SetMeetingUrl<'a>) => done, LoggedIn open IdempotentWrite, SetMeetingUrl, log 49;
+    /// Returns the messages of the alerts that are open in a room.
+    open_alerts: OpenAlerts(ReadAlerts) => messages, LoggedIn open None;
+    /// For moderators: lists the roll calls of a room.
+    roll_calls: RollCalls(ListRollCalls) => roll_calls, LoggedIn open None;
+    /// For owners: erases the roll call of an alarm that has ended.
+    erase_roll_call: EraseRollCall(EraseRollCall) => done, LoggedIn open IdempotentWrite, EraseRollCall, log 50;
 }
 
 /// One row of the table of requests.

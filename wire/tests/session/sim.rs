@@ -422,7 +422,10 @@ impl Sim {
             Request::Login(login) if login.password == "right" => {
                 let session =
                     Session { user: 1, device: 10, last_seq: self.applied.len() as u64, ..Session::default() };
-                return (Reply::Session(session), Some(Identity { user: 1, device: 10, read_only: false }));
+                return (
+                    Reply::Session(session),
+                    Some(Identity { user: 1, device: 10, read_only: false, is_board: false }),
+                );
             }
             Request::Login(_) => refused(Code::BadCredentials, 0),
             Request::Send(Send { seq, text, .. }) => {

@@ -22,6 +22,18 @@ pub(crate) enum AlarmCommand {
         #[arg(long, conflicts_with = "json")]
         csv: bool,
     },
+    /// For moderators: list the alarms of a room, or show the roll call of one
+    History(HistoryArgs),
+    /// For owners: erase the roll call of an alarm that has ended
+    Erase {
+        /// Name or id of the room
+        room: String,
+        /// Number of the alarm, as `history` shows it
+        number: u64,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
     /// End an alarm that you have raised, or any as a moderator
     End {
         /// Name or id of the room; not needed if only one alarm is open
@@ -43,9 +55,23 @@ pub(crate) struct RaiseArgs {
     /// Notify like an alarm, but mark it as a drill everywhere
     #[arg(long)]
     pub(super) drill: bool,
-    /// Wait until somebody else has answered; fail if the alarm ends, is replaced or stops ringing first
+    /// A name for what is wrong, such as freezer-2; a repeat with the same name is refused, and does not ring again
+    #[arg(long, conflicts_with = "drill", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub(super) key: Option<String>,
+    /// Wait until somebody else has answered; fail if the alarm ends first, or after 30 minutes
     #[arg(long)]
     pub(super) wait: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct HistoryArgs {
+    /// Name or id of the room
+    pub(super) room: String,
+    /// Show the roll call of the alarm with this number
+    pub(super) number: Option<u64>,
+    /// Print the roll calls as CSV, with a line for each person in each
+    #[arg(long, conflicts_with = "json")]
+    pub(super) csv: bool,
 }
 
 #[derive(Debug, Args)]
@@ -60,7 +86,7 @@ pub(crate) struct AnswerArgs {
     /// With --for and safe: confirm that a member who has asked for help has had it
     #[arg(long, requires = "member")]
     pub(super) helped: bool,
-    /// Fail unless the alarm has this number, so that a script cannot answer a newer one
+    /// Number of the alarm that you have seen, so that the answer covers no later alert
     #[arg(long)]
     pub(super) number: Option<u64>,
 }
@@ -138,6 +164,6 @@ enum ModeName {
     RollCall,
     /// The alarm ends as soon as one person is on it
     FirstAnswer,
-    /// An ordinary room; this ends an open alarm
+    /// An ordinary room
     Off,
 }

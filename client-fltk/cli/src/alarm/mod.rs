@@ -1,15 +1,17 @@
 //! `chat alarm`: raises, answers, shows and ends alarms (docs/adr/0079).
 
 mod args;
+mod history;
 mod raise;
 mod roll_call;
-pub(crate) mod show;
+mod show;
 mod wait;
+pub(crate) mod watch;
 
 use client_core::app::describe::alarms::about;
-use client_core::command::Command;
+use client_core::command::{Answer, Command};
 use client_core::model::alarm::{Alarm, AlarmAnswer, AlarmMode};
-use client_core::model::{LinkState, Model, RoomSettings};
+use client_core::model::{LinkState, Message, Model, RoomSettings};
 use client_core::sanitize::for_line;
 use wire::v2::Code;
 
@@ -39,6 +41,8 @@ pub(crate) fn run(
         AlarmCommand::Answer(args) => answer(&mut connected()?, &args, out),
         AlarmCommand::Status { room, csv: false } => status(&mut open(false)?, room.as_deref(), out),
         AlarmCommand::Status { room, csv: true } => print_csv(&mut connected()?, room.as_deref(), out),
+        AlarmCommand::History(args) => history::run(&mut connected()?, &args, out),
+        AlarmCommand::Erase { room, number, yes } => history::erase(&mut connected()?, &room, number, yes, out),
         AlarmCommand::End { room, number } => end(&mut connected()?, room.as_deref(), number, out),
         AlarmCommand::Set(args) => set(&mut connected()?, &args, out),
     }
@@ -54,15 +58,19 @@ fn select(client: &Client, room: Option<&str>, number: Option<u64>) -> Result<(u
         }
         None => only_open_alarm(model)?,
     };
-    if let Some(number) = number.filter(|&number| number != alarm.number) {
-        let text = format!(
-            "the latest alarm in {} has the number {}, not {number}: `{CHAT} alarm status {id}` shows it",
-            title(model, id),
-            alarm.number
-        );
-        return Err(CliError::RefusedWith(Code::Outdated, text));
-    }
+    require_number(model, id, &alarm, number)?;
     Ok((id, alarm))
+}
+
+/// Fails if the user has named another alarm than the room's latest.
+fn require_number(model: &Model, room: u64, latest: &Alarm, number: Option<u64>) -> Result<(), CliError> {
+    let Some(number) = number.filter(|&number| number != latest.number) else { return Ok(()) };
+    let text = format!(
+        "the latest alarm in {} has the number {}, not {number}: `{CHAT} alarm status {room}` shows it",
+        title(model, room),
+        latest.number
+    );
+    Err(CliError::RefusedWith(Code::Outdated, text))
 }
 
 fn only_open_alarm(model: &Model) -> Result<(u64, Alarm), CliError> {
@@ -86,8 +94,21 @@ fn no_alarm(model: &Model, room: u64) -> CliError {
 
 fn answer(client: &mut Client, args: &AnswerArgs, out: &mut Output) -> Result<(), CliError> {
     let (room, given) = args.room_and_answer();
-    let (id, alarm) = select(client, room, args.number)?;
+    let (id, mut alarm) = select(client, room, None)?;
     let answer = answer_for_mode(&alarm, given)?;
+    match args.number {
+        // The servers let "on it" cover just the alerts up to an earlier one, and count a call for help in any case.
+        Some(number) if answer != AlarmAnswer::Safe && (alarm.oldest_alert()..alarm.number).contains(&number) => {
+            alarm.number = number;
+        }
+        number => require_number(&client.model, id, &alarm, number)?,
+    }
+    // Without a number, the user may not have seen all alerts that the answer covers.
+    if args.number.is_none() && alarm.earlier > 0 {
+        let text = fetch_text_and_names(client, id, &alarm).unwrap_or_default();
+        let earlier = earlier_alerts(client, id, &alarm);
+        show::warn_of_alerts(&client.model, &alarm, &text, &earlier);
+    }
     let (command, who) = match &args.member {
         Some(name) => {
             let member = room::person(client, name.trim_prefix('@'))?;
@@ -146,13 +167,15 @@ fn status(client: &mut Client, room: Option<&str>, out: &mut Output) -> Result<(
         }
         let text = fetch_text_and_names(client, *id, alarm);
         show::print_details(&client.model, *id, alarm, text.as_deref(), out);
+        let earlier = earlier_alerts(client, *id, alarm);
+        show::print_earlier_alerts(&client.model, *id, alarm, &earlier, out);
     }
 
     match alarms[..] {
-        [(id, alarm)] if client.model.may_manage_alarm(id) => {
-            let list = roll_call::read(client, id, alarm.number)?;
-            roll_call::print(&client.model, id, &alarm, &list, out);
-        }
+        [(id, alarm)] if client.model.may_manage_alarm(id) => match roll_call::read(client, id, alarm.number) {
+            Err(CliError::RefusedWith(Code::NoSuchMessage, _)) => warn("its roll call was erased"),
+            list => roll_call::print(&client.model, id, &alarm, &list?, out),
+        },
         [] if !out.json => {
             warn(if room.is_some() { "this room has had no alarm that you can see" } else { "no alarm is open" });
         }
@@ -172,14 +195,23 @@ fn fetch_text_and_names(client: &mut Client, room: u64, alarm: &Alarm) -> Option
     client_core::roll_call::alarm_text(alarm, &message).map(str::to_owned)
 }
 
+/// The messages of the alerts that are open with `alarm`, the newest first, as far as they are available.
+fn earlier_alerts(client: &mut Client, room: u64, alarm: &Alarm) -> Vec<Message> {
+    if alarm.earlier == 0 || client.model.link.state != LinkState::Online {
+        return Vec::new();
+    }
+    let Ok(Answer::Messages { mut messages, .. }) = client.ask(Command::alerts(room)) else { return Vec::new() };
+    messages.retain(|message| message.number < alarm.number);
+    messages.sort_by_key(|message| std::cmp::Reverse(message.number));
+    client.fetch_people(messages.iter().map(|message| message.sender));
+    messages
+}
+
 fn print_csv(client: &mut Client, room: Option<&str>, out: &mut Output) -> Result<(), CliError> {
     let (id, alarm) = select(client, room, None)?;
     let list = roll_call::read(client, id, alarm.number)?;
     let text = fetch_text_and_names(client, id, &alarm).unwrap_or_default();
-    for line in client_core::roll_call::to_csv(&client.model, id, &alarm, &text, &list.people).lines() {
-        // RFC 4180 ends a line with CR LF.
-        out.line(&format!("{}\r", for_line(line)));
-    }
+    roll_call::print_csv(&client_core::roll_call::to_csv(&client.model, id, &alarm, &text, &list.people), out);
     Ok(())
 }
 

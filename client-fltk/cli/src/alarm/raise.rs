@@ -104,7 +104,10 @@ fn raise(
 
     catch_signals();
     IS_SENDING.store(true, Ordering::Relaxed);
-    let ticket = client.send(Command::raise_alarm(room, text, args.drill))?;
+    let ticket = client.send(match &args.key {
+        Some(key) => Command::raise_alarm_with_key(room, text, key),
+        None => Command::raise_alarm(room, text, args.drill),
+    })?;
     let outcome = match wait_for_reply(&mut client, ticket, begun) {
         Ok(()) => client.answer(ticket),
         Err(CliError::Detached) => Err(withdraw_after_takeover(client.key(ticket), open)),

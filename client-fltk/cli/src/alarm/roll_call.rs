@@ -6,7 +6,6 @@ use client_core::model::Model;
 use client_core::model::alarm::{Alarm, AlarmAnswer, RollCall, RollCallEntry};
 use client_core::roll_call::{Pages, Progress};
 use client_core::sanitize::for_line;
-use wire::v2::Code;
 
 use super::show;
 use crate::client::{Client, unexpected_answer};
@@ -22,7 +21,7 @@ pub(super) fn read(client: &mut Client, room: u64, number: u64) -> Result<RollCa
         match pages.add(read_page(client, room, number, after)?) {
             Progress::After(user) => after = user,
             Progress::Complete(list) => break list,
-            Progress::Replaced => return Err(replaced()),
+            Progress::Replaced => return Err(unexpected_answer()),
         }
     };
     client.warn_if_stale(list.stale);
@@ -31,18 +30,18 @@ pub(super) fn read(client: &mut Client, room: u64, number: u64) -> Result<RollCa
 }
 
 fn read_page(client: &mut Client, room: u64, number: u64, after: u64) -> Result<RollCall, CliError> {
-    let Answer::RollCall(page) = client.ask(Command::roll_call(room, after))? else { return Err(unexpected_answer()) };
-    if page.number < number {
-        return Err(CliError::Unreachable("this server does not know the alarm yet: try again".to_owned()));
-    }
-    if page.number > number {
-        return Err(replaced());
-    }
+    let Answer::RollCall(page) = client.ask(Command::roll_call(room, number, after))? else {
+        return Err(unexpected_answer());
+    };
     Ok(*page)
 }
 
-fn replaced() -> CliError {
-    CliError::RefusedWith(Code::Outdated, "a newer alarm has just replaced this one: repeat the command".to_owned())
+/// Prints lines of CSV.
+pub(super) fn print_csv(csv: &str, out: &mut Output) {
+    for line in csv.lines() {
+        // RFC 4180 ends a line with CR LF.
+        out.line(&format!("{}\r", for_line(line)));
+    }
 }
 
 /// Prints the counts, and then one line for each person.
@@ -51,21 +50,24 @@ pub(super) fn print(model: &Model, room: u64, alarm: &Alarm, list: &RollCall, ou
     let counts = strings::answered_count(list.count, list.total);
     out.either(&json::roll_call(room, alarm, list), &format!("\n{counts}{stale}"));
     for entry in &list.people {
-        out.either(&json::roll_call_entry(model, room, alarm, entry), &line(model, alarm, entry));
+        out.either(&json::roll_call_entry(model, room, alarm, entry), &line(model, entry));
     }
 }
 
-fn line(model: &Model, alarm: &Alarm, entry: &RollCallEntry) -> String {
+fn line(model: &Model, entry: &RollCallEntry) -> String {
     let answer = AlarmAnswer::from_number(entry.answer);
     // The details precede the name, so that no name can pretend to have any.
     let detail = match answer {
         Some(_) => strings::answered_after(entry.delay_s),
-        None if entry.unreachable && alarm.is_open() => strings::UNREACHABLE.tr().to_lowercase(),
+        None if entry.unreachable => strings::UNREACHABLE.tr().to_lowercase(),
         None => String::new(),
     };
     let mut line = format!("{:<10}  {detail:<16}  {}", show::answer(answer), listed(&model.profile(&entry.person)));
     if entry.by != 0 {
         line = format!("{line}, {}", strings::marked_by(&for_line(&model.name(entry.by))));
+    }
+    if entry.helped {
+        line = format!("{line}, {}", strings::HAD_CALLED_FOR_HELP);
     }
     line
 }

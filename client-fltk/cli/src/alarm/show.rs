@@ -2,13 +2,14 @@
 
 use client_core::app::describe::alarms;
 use client_core::app::strings;
-use client_core::model::Model;
 use client_core::model::alarm::{Alarm, AlarmAnswer, AlarmMode};
+use client_core::model::{Message, Model};
 use client_core::sanitize::{for_line, for_terminal};
 use client_native::env::Clock;
+use wire::v2::alarm::without_prefix;
 
 use crate::json;
-use crate::output::{CHAT, Output};
+use crate::output::{CHAT, Output, warn};
 use crate::show::{date_and_time, quoted, title, wrap};
 
 pub(super) fn kind(is_drill: bool) -> &'static str {
@@ -43,10 +44,10 @@ fn person(model: &Model, user: u64) -> String {
 }
 
 /// Prints the start or the end of an alarm. The line begins with `!`, which that of no message does.
-pub(crate) fn print_change(model: &Model, room: u64, alarm: &Alarm, text: Option<&str>, out: &mut Output) {
+pub(super) fn print_change(model: &Model, room: u64, alarm: &Alarm, text: Option<&str>, out: &mut Output) {
     let line = if alarm.is_open() {
         let sender = person(model, alarm.sender);
-        let text = text.map_or_else(String::new, |text| format!(": {}", for_line(&text.replace('\n', " "))));
+        let text = text.map_or_else(String::new, |text| format!(": {}", one_line(text)));
         format!("! {} (#{}), raised by {sender}{text}", heading(model, room, alarm), alarm.number)
     } else {
         format!("! The {} has ended{}", name(model, room, alarm), ending(model, alarm))
@@ -69,7 +70,9 @@ pub(super) fn print_details(model: &Model, room: u64, alarm: &Alarm, text: Optio
     if out.json {
         return out.object(&json::alarm(model, room, alarm, text, is_ringing));
     }
-    let state = if is_ringing {
+    let state = if is_ringing && alarm.everybody {
+        "ringing for everybody, because nobody is on duty".to_owned()
+    } else if is_ringing {
         "ringing".to_owned()
     } else if alarm.is_open() {
         "open, but no longer ringing".to_owned()
@@ -90,10 +93,42 @@ pub(super) fn print_details(model: &Model, room: u64, alarm: &Alarm, text: Optio
     }
 }
 
+/// Prints the `earlier` alerts that are open with `alarm`.
+pub(super) fn print_earlier_alerts(model: &Model, room: u64, alarm: &Alarm, earlier: &[Message], out: &mut Output) {
+    for message in earlier {
+        let line = format!("{:<10}  {}", "also open", alert(model, message));
+        out.either(&json::alert(model, room, message), &line);
+    }
+    let unlisted = alarm.earlier.saturating_sub(earlier.len() as u64);
+    if unlisted > 0 && !out.json {
+        out.line(&format!("{:<10}  {}", "", strings::more_alerts(unlisted)));
+    }
+}
+
+/// Says on standard error which alerts an answer to `alarm` covers. `text` is its own.
+pub(super) fn warn_of_alerts(model: &Model, alarm: &Alarm, text: &str, earlier: &[Message]) {
+    let newest = format!("#{} from {}: {}", alarm.number, person(model, alarm.sender), one_line(text));
+    let lines = Vec::from_iter([newest].into_iter().chain(earlier.iter().map(|message| alert(model, message))));
+    warn(format_args!("this answer covers {}:\n  {}", strings::alert_count(alarm.earlier + 1), lines.join("\n  ")));
+}
+
+pub(super) fn alert(model: &Model, message: &Message) -> String {
+    let text = one_line(without_prefix(&message.text, false));
+    format!("#{} from {}: {text}", message.number, person(model, message.sender))
+}
+
+fn one_line(text: &str) -> String {
+    for_line(&text.replace('\n', " "))
+}
+
 /// The user's answer, or how to give one.
 fn own_answer(model: &Model, room: u64, alarm: &Alarm) -> String {
     let Some(own) = model.own_answer(room, alarm.number) else {
-        let command = format!("{CHAT} alarm answer {room}");
+        if model.is_latecomer(room, alarm) {
+            return "not asked, because you joined after the alarm".to_owned();
+        }
+        // With the number, the answer covers no alert that joins after this was printed.
+        let command = format!("{CHAT} alarm answer {room} --number {}", alarm.number);
         return match AlarmMode::from_number(alarm.mode).filter(|_| alarm.is_open()) {
             Some(AlarmMode::RollCall) => format!("no answer: run `{command} safe` or `{command} help`"),
             Some(AlarmMode::FirstAnswer) => format!("no answer: run `{command}` if you are on it"),

@@ -46,22 +46,20 @@ fn follow(client: &mut Client, raised: Raised, begun: Clock, out: &mut Output) -
         let latest = client.model.alarm(room);
         // The model still has an earlier alarm, or none, if the reply has overtaken the room's event.
         if let Some(alarm) = latest.filter(|alarm| alarm.number >= raised.number) {
-            if alarm.number > raised.number {
-                return Err(unanswered(REPLACED));
-            }
-            if print_answer(client, room, &alarm, out)? {
+            let is_open = alarm.is_open() && alarm.oldest_alert() <= raised.number;
+            if print_answer(client, raised, &alarm, out)? {
                 return Ok(());
             }
             // Only a majority can confirm that a roll call has ended without an answer.
-            if !alarm.is_open() && client.is_current() {
-                return Err(unanswered("it has ended"));
+            if !is_open && client.is_current() {
+                return Err(unanswered(if alarm.is_open() { "a newer alarm has replaced it" } else { "it has ended" }));
             }
         }
         if !client.model.room(room).is_some_and(|found| found.role.is_member()) {
             return Err(unanswered(&format!("you are no longer in {}", title(&client.model, room))));
         }
         if begun.elapsed() >= Duration::from_millis(ALARM_RINGING_MS) {
-            return Err(unanswered("it has stopped ringing"));
+            return Err(unanswered("30 minutes have passed"));
         }
         client.check_login()?;
         client.wait_within(POLL_INTERVAL, |client| Ok(client.model.alarm(room) != latest))?;
@@ -69,29 +67,34 @@ fn follow(client: &mut Client, raised: Raised, begun: Clock, out: &mut Output) -
     }
 }
 
-const REPLACED: &str = "a newer alarm has replaced it";
-
 fn unanswered(why: &str) -> CliError {
     CliError::Unanswered(format!("no answer to the alarm has arrived, and {why}"))
 }
 
-/// Prints the first answer to an alarm. Returns false if none is known.
-fn print_answer(client: &mut Client, room: u64, alarm: &Alarm, out: &mut Output) -> Result<bool, CliError> {
-    if alarm.answered {
-        let text = super::fetch_text_and_names(client, room, alarm);
-        show::print_change(&client.model, room, alarm, text.as_deref(), out);
+/// Prints the first answer that covers the raised alarm, given the room's `latest`. Returns false if none is known.
+fn print_answer(client: &mut Client, raised: Raised, latest: &Alarm, out: &mut Output) -> Result<bool, CliError> {
+    let Raised { room, number } = raised;
+    let is_first_answer = latest.mode == AlarmMode::FirstAnswer.number();
+    if latest.answered {
+        let text = super::fetch_text_and_names(client, room, latest);
+        show::print_change(&client.model, room, latest, text.as_deref(), out);
         return Ok(true);
     }
-    if alarm.mode != AlarmMode::RollCall.number() || !client.is_current() {
+    let is_carried_on = latest.oldest_alert() <= number;
+    if !client.is_current() || (is_first_answer && is_carried_on) {
         return Ok(false);
     }
 
+    // While the alert is open, an answer to a later one covers it. Once it is not, its own roll call has the answer.
+    let alarm = &Alarm { number: if is_carried_on { latest.number } else { number }, ..*latest };
     let list = match roll_call::read(client, room, alarm.number) {
         Ok(list) => list,
         Err(CliError::Unreachable(_) | CliError::OutcomeUnknown(_) | CliError::RefusedWith(Code::Busy, _)) => {
             return Ok(false);
         }
-        Err(CliError::RefusedWith(Code::Outdated, _)) => return Err(unanswered(REPLACED)),
+        Err(CliError::RefusedWith(Code::NotAllowed, _)) => {
+            return Err(unanswered("somebody else is in charge of its roll call, which you cannot see"));
+        }
         Err(error) => return Err(error),
     };
     // The user's own "I'm safe" does not show that the alarm has reached anybody.

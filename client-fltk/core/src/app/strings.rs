@@ -198,6 +198,9 @@ pub fn known_as(model: &Model) -> String {
 pub fn account_loss(model: &Model, lost: Option<&crate::command::Lost>) -> String {
     let Some(lost) = lost else { return tr!("Recipients keep the messages that you sent.") };
     let mut sentences = Vec::new();
+    if !lost.alarm_rooms.is_empty() {
+        sentences.push(alarm_rooms_lose_owner(&lost.alarm_rooms.join(", ")));
+    }
     if !lost.webhooks.is_empty() {
         sentences.push(webhooks_stop(&lost.webhooks.join(", ")));
     }

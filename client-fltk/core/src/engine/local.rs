@@ -19,7 +19,7 @@ use crate::limits::DELTAS_PER_EVENT_MAX;
 use crate::model::delta::of_history;
 use crate::model::{
     Conversation, Delta, Link, LinkState, Message, MessageSource, Model, Outage, Person, Record, Revision, RoomChange,
-    SetupFlag, is_orphaned, security,
+    is_orphaned, security,
 };
 use crate::store::{Batch, Identity, Storage, Touched};
 
@@ -153,14 +153,13 @@ impl Local {
 
     /// Ends the warning about the [`SecurityEvent`] with this number and time.
     pub(super) fn dismiss_warning(&mut self, event: u64, time_ms: u64) {
-        if self.model.account.is_some() {
-            self.change(Delta::Record(security::dismissal(event, time_ms)));
-        }
+        self.set_local_record(security::dismissal(event, time_ms));
     }
 
-    pub(super) fn set_setup_flag(&mut self, flag: SetupFlag, is_set: bool) {
+    /// Stores a record that never leaves the device.
+    pub(super) fn set_local_record(&mut self, record: crate::model::Record) {
         if self.model.account.is_some() {
-            self.change(Delta::Record(flag.record(is_set)));
+            self.change(Delta::Record(record));
         }
     }
 

@@ -249,6 +249,10 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
                 page(conversation, messages)
             }
             Command::Locate { conversation, .. } => page(conversation, messages),
+            _ if let Some(Request::OpenAlerts(wanted)) = command.as_read() => {
+                local.want_people(messages.messages.iter().map(|alert| alert.sender));
+                page(wanted.conversation, messages)
+            }
             _ => return Err(unexpected()),
         },
         Reply::Found(found) => {
@@ -286,6 +290,10 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
         Reply::RollCall(page) => {
             local.want_people(page.people.iter().map(|entry| entry.by).filter(|&moderator| moderator != 0));
             Answer::RollCall(Box::new(page.into()))
+        }
+        Reply::RollCalls(list) => {
+            local.want_people(list.roll_calls.iter().map(|listed| listed.alarm.sender));
+            Answer::RollCalls(list.into())
         }
         Reply::Devices(devices) => Answer::Devices(devices.devices.iter().map(ListedDevice::from).collect()),
         Reply::Transfer(transfer) => Answer::Location(Box::new(local.location(transfer))),

@@ -88,7 +88,10 @@ impl Engine {
             Command::Watch(users) => self.sync.watch(users),
             Command::View(view) => self.sync.set_view(view),
             Command::DismissWarning { event, time_ms } => self.local.dismiss_warning(event, time_ms),
-            Command::SetSetupFlag(flag, is_set) => self.local.set_setup_flag(flag, is_set),
+            Command::DismissAlarmEnd { room, number } => {
+                self.local.set_local_record(crate::model::alarm::end_dismissal(room, number))
+            }
+            Command::SetSetupFlag(flag, is_set) => self.local.set_local_record(flag.record(is_set)),
             Command::ConnectNow => self.catch_up(),
             command => return self.requests.add(&mut self.local, ticket, command),
         }

@@ -3,12 +3,24 @@
 //! The permissions here only decide what is offered. The cluster enforces them.
 
 use wire::v2::Request;
-use wire::v2::alarm::AnswerRecord;
 pub use wire::v2::alarm::{Alarm, AlarmAnswer, AlarmMode};
-pub use wire::v2::roll_call::{OwnedRollCall as RollCall, OwnedRollCallEntry as RollCallEntry};
+use wire::v2::alarm::{AnswerRecord, LATECOMER_TABLE};
+pub use wire::v2::roll_call::{
+    OwnedRollCall as RollCall, OwnedRollCallEntry as RollCallEntry, OwnedRollCallSummary as RollCallSummary,
+};
 use wire::v2::room::Role;
 
-use super::{Model, WriteState, is_orphaned};
+use super::{Model, Record, WriteState, is_orphaned};
+
+/// Table with the number of the last alarm of each room whose end the user has dismissed. It is stored like the synced
+/// tables, but never leaves the device.
+pub(super) const DISMISSED_ENDS: &str = "local_alarm_end";
+
+/// The local record that dismisses the end of the alarm with this `number`.
+#[must_use]
+pub fn end_dismissal(room: u64, number: u64) -> Record {
+    Record { table: DISMISSED_ENDS.to_owned(), key: room, value: number }
+}
 
 /// The user's answer to an alarm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,10 +59,36 @@ impl Model {
         (alarm.number > found.cleared).then_some(alarm)
     }
 
+    /// The latest alarm of each room that has had one, with the id of its room.
+    pub fn alarms(&self) -> impl Iterator<Item = (u64, Alarm)> {
+        let with_alarm = self.rooms().filter(|(_, room)| room.settings.alarm.is_some());
+        with_alarm.filter_map(|(id, _)| Some((id, self.alarm(id)?)))
+    }
+
     /// The alarms that have not ended, each with the id of its room.
     pub fn open_alarms(&self) -> impl Iterator<Item = (u64, Alarm)> {
-        let with_alarm = self.rooms().filter(|(_, room)| room.settings.alarm.is_some());
-        with_alarm.filter_map(|(id, _)| Some((id, self.alarm(id).filter(Alarm::is_open)?)))
+        self.alarms().filter(|(_, alarm)| alarm.is_open())
+    }
+
+    /// Whether the user has joined the room after `alarm` was raised, and so cannot answer it.
+    #[must_use]
+    pub fn is_latecomer(&self, room: u64, alarm: &Alarm) -> bool {
+        self.records.get(LATECOMER_TABLE, room) >= alarm.number
+    }
+
+    /// Whether the user has called for help at an earlier alert of `alarm`. That call counts until it is changed.
+    #[must_use]
+    pub fn still_needs_help(&self, room: u64, alarm: &Alarm) -> bool {
+        let value = self.records.get(AnswerRecord::TABLE, room);
+        let number = value >> AnswerRecord::NUMBER_SHIFT;
+        (alarm.oldest_alert()..alarm.number).contains(&number)
+            && AnswerRecord::for_alarm(value, number).is_some_and(|record| record.answer == AlarmAnswer::NeedsHelp)
+    }
+
+    /// Whether the user has closed the banner about the end of `alarm` on this device.
+    #[must_use]
+    pub fn has_dismissed_end(&self, room: u64, alarm: &Alarm) -> bool {
+        self.records.get(DISMISSED_ENDS, room) == alarm.number
     }
 
     /// Whether a silent alarm is open. The device must then make no sound for any message.
@@ -70,7 +108,7 @@ impl Model {
     pub fn own_answer(&self, room: u64, number: u64) -> Option<OwnAnswer> {
         let answer = AnswerRecord::for_alarm(self.record(AnswerRecord::TABLE, room), number)?.answer;
         let mut pending = self.outbox.values().filter(|outgoing| {
-            let is_answer = |record: &super::Record| record.table == AnswerRecord::TABLE && record.key == room;
+            let is_answer = |record: &Record| record.table == AnswerRecord::TABLE && record.key == room;
             outgoing.write.record().is_some_and(is_answer) && !matches!(outgoing.state, WriteState::Refused(_))
         });
         if let Some(newest) = pending.next_back() {
@@ -99,10 +137,26 @@ impl Model {
         is_permitted && self.may_post(room).is_ok()
     }
 
+    /// Whether the user may start a drill in a room. It replaces no alarm but a drill that the user could end.
+    #[must_use]
+    pub fn may_start_drill(&self, room: u64) -> bool {
+        let open = self.alarm(room).filter(Alarm::is_open);
+        self.may_raise_alarm(room) && open.is_none_or(|alarm| alarm.drill && self.may_manage_alarm(room))
+    }
+
     /// Whether the user may end the latest alarm of a room, and read its roll call.
     #[must_use]
     pub fn may_manage_alarm(&self, room: u64) -> bool {
-        let is_moderator = self.room(room).is_some_and(|found| found.role >= Role::Moderator);
-        self.alarm(room).is_some_and(|alarm| is_moderator || alarm.sender == self.me())
+        self.room(room).zip(self.alarm(room)).is_some_and(|(found, alarm)| {
+            alarm.is_managed_by(self.me(), found.role, !found.settings.public && !found.settings.announce)
+        })
+    }
+
+    /// Whether the user may list the roll calls of a room that has or had alarms.
+    #[must_use]
+    pub fn may_list_roll_calls(&self, room: u64) -> bool {
+        self.room(room).is_some_and(|found| {
+            found.role >= Role::Moderator && (found.settings.alarm_mode != 0 || found.settings.alarm.is_some())
+        })
     }
 }

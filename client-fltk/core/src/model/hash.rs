@@ -114,7 +114,7 @@ impl Model {
                 }
             }
         }
-        let local_tables = [super::security::DISMISSED, super::setup::FLAGS];
+        let local_tables = [super::security::DISMISSED, super::setup::FLAGS, super::alarm::DISMISSED_ENDS];
         for (table, key, value) in self.records.iter().filter(|(table, ..)| !local_tables.contains(table)) {
             hash.text(table);
             hash.number(key);

@@ -150,7 +150,10 @@ impl Driver {
             }
             Command::Draft { .. } if !self.is_logged_in() => {}
             Command::Draft { conversation, draft } => self.change(vec![Delta::Draft { conversation, draft }], cause),
-            Command::SetSetupFlag(..) if !self.is_logged_in() => {}
+            Command::SetSetupFlag(..) | Command::DismissAlarmEnd { .. } if !self.is_logged_in() => {}
+            Command::DismissAlarmEnd { room, number } => {
+                self.change(vec![Delta::Record(client_core::model::alarm::end_dismissal(room, number))], cause);
+            }
             Command::SetSetupFlag(flag, is_set) => self.change(vec![Delta::Record(flag.record(is_set))], cause),
             Command::Typing { .. } | Command::Watch(_) | Command::View(_) | Command::ConnectNow => {}
             command => return self.request(ticket, command),

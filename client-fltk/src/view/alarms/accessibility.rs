@@ -50,6 +50,11 @@ impl Accessible for Alarms {
             let mut alert = node_in(rect, Role::Alert, &Vec::from_iter(parts).join("\n"));
             alert.set_live(Live::Assertive);
             children.push((number_of((banner.id, "alert")), alert));
+            if !banner.help.is_empty() {
+                let mut help = node_in(rect, Role::Alert, &banner.help);
+                help.set_live(Live::Assertive);
+                children.push((number_of((banner.id, "help")), help));
+            }
             if !banner.detail.is_empty() {
                 children.push((number_of((banner.id, "detail")), node_in(rect, Role::Paragraph, &banner.detail)));
             }

@@ -1,7 +1,7 @@
 //! The places of the banners' texts and buttons.
 //!
-//! Banners take at most half of the window, except that one is always shown whole. Texts are shortened first. If that is
-//! not enough, a button below the banners leads to the others.
+//! Banners take at most half of the window. A button below them leads to those that do not fit. The first may take more,
+//! because its text says what to do, and is shortened only if the window is too small even for that.
 
 use client_core::app::alarms::{AlarmBanner, BannerId, BannerLink, Input, Tone};
 use client_core::app::{Action, calls, strings};
@@ -20,7 +20,10 @@ const TEXT_LINE: i32 = 26;
 pub(super) const ANSWER: Face = Face { bold: true, size: 16 };
 
 /// Lines of the main text at most. The room has all of it.
-const TEXT_LINES_MAX: usize = 4;
+const TEXT_LINES_MAX: usize = 16;
+
+/// Height that the first banner leaves for the page below it.
+const PAGE_HEIGHT_MIN: i32 = 56;
 
 const STATUS_LINES_MAX: usize = 2;
 
@@ -62,6 +65,8 @@ pub(super) enum Effect {
 pub(super) enum Style {
     /// Those of an alarm's banner.
     Alarm(Tone),
+    /// Amber on the ground of an alarm's banner.
+    CallForHelp(Tone),
     Accept,
     Decline,
     Plain,
@@ -96,6 +101,8 @@ pub(super) struct Placed {
     /// `None` in a narrow window.
     pub(super) icon: Option<Rect>,
     pub(super) lines: Vec<Line>,
+    /// The strip that says who needs help.
+    pub(super) help: Option<Line>,
 }
 
 /// The banner of a call.
@@ -118,15 +125,20 @@ pub(super) struct Layout {
 impl Layout {
     /// Lays out as many banners as fit, beginning with the one at the index `first`.
     pub(super) fn new(banners: &[AlarmBanner], first: usize, window: Rect) -> Self {
-        let height_max = window.h / 2;
-        for text_lines_max in (1..=TEXT_LINES_MAX).rev() {
-            let layout = Self::fill(banners, text_lines_max, window.w, height_max);
-            if layout.banners.len() == banners.len() && layout.height <= height_max {
-                return layout;
-            }
-        }
+        let rest = &banners[first..];
+        let more_height = if banners.len() > 1 { LINK_HEIGHT } else { 0 };
+        // What is left of the window must still show that there is a page.
+        let first_height_max = window.h - more_height - PAGE_HEIGHT_MIN;
+        let fits = |&lines_max: &usize| {
+            rest.first().is_none_or(|top| place(top, lines_max, 0, window.w).0.rect.h <= first_height_max)
+        };
+        let text_lines_max = (2..=TEXT_LINES_MAX).rev().find(fits).unwrap_or(1);
 
-        let mut layout = Self::fill(&banners[first..], 1, window.w, height_max - LINK_HEIGHT);
+        let whole = Self::fill(banners, text_lines_max, window.w, window.h / 2);
+        if whole.banners.len() == banners.len() {
+            return whole;
+        }
+        let mut layout = Self::fill(rest, text_lines_max, window.w, window.h / 2 - LINK_HEIGHT);
         let shown = layout.banners.len();
         if shown < banners.len() {
             let next = &banners[(first + shown) % banners.len()];
@@ -179,6 +191,11 @@ fn place(banner: &AlarmBanner, text_lines_max: usize, top: i32, width: i32) -> (
     let mut bottom = lines.last().map_or(content.y, |line| line.rect.y + line.rect.h);
     // The buttons and the icon are centred on the first lines, so that a longer status does not move them.
     let middle = content.y + (bottom - content.y).min(2 * sizes::LINE + TEXT_LINE) / 2;
+    let help = (!banner.help.is_empty()).then(|| {
+        let rect = Rect { y: bottom + SPACING / 2, h: sizes::LINE + SPACING / 2, ..column };
+        bottom = rect.y + rect.h;
+        Line { text: banner.help.clone(), face: BOLD, rect }
+    });
     if is_beside {
         place_row(links.iter_mut().chain(&mut answers), column.x + column.w + SPACING, middle);
     } else {
@@ -203,7 +220,7 @@ fn place(banner: &AlarmBanner, text_lines_max: usize, top: i32, width: i32) -> (
     let icon = (indent > 0).then(|| Rect::new(sizes::PAD, middle - ICON / 2, ICON, ICON));
     let rect = Rect::new(0, top, width, bottom + SPACING - top);
     answers.append(&mut links);
-    (Placed { id: banner.id, tone: banner.tone, rect, icon, lines }, answers)
+    (Placed { id: banner.id, tone: banner.tone, rect, icon, lines, help }, answers)
 }
 
 /// Places the heading, the main text, and a last line in which the detail follows the status.
@@ -244,15 +261,15 @@ fn wrap(text: &str, face: Face, width: i32, lines_max: usize) -> Vec<String> {
 
 fn answer_buttons(banner: &AlarmBanner) -> Vec<Button> {
     let has_answered = banner.answers.iter().any(|answer| answer.is_chosen);
-    // All answers have the same width, which leaves space for the check mark of the chosen one.
+    // All answers have the same width, which leaves space for the icon of the chosen one.
     let widths = banner.answers.iter().map(|answer| ANSWER.width(answer.label).ceil() as i32 + sizes::ICON + SPACING);
     let width = widths.fold(ANSWER_WIDTH_MIN, i32::max);
     let buttons = banner.answers.iter().map(|answer| Button {
         target: Target::Answer(banner.id, answer.label),
         label: answer.label.to_owned(),
         rect: Rect::new(0, 0, width, ANSWER_HEIGHT),
-        style: Style::Alarm(banner.tone),
-        icon: answer.is_chosen.then_some(Icon::Check),
+        style: if answer.is_call_for_help { Style::CallForHelp(banner.tone) } else { Style::Alarm(banner.tone) },
+        icon: answer.icon,
         is_filled: answer.is_chosen || (answer.is_enabled && !has_answered),
         is_chosen: answer.is_chosen,
         is_enabled: answer.is_enabled,

@@ -1,11 +1,10 @@
 //! The look of the banners.
 
 use client_core::app::alarms::Tone;
-use client_core::icon::Icon;
 use fltk::draw;
 
 use super::State;
-use super::layout::{ANSWER, Button, ICON, Style, Target};
+use super::layout::{ANSWER, Button, ICON, SPACING, Style, Target};
 use crate::look::paint::{self, BOLD, PLAIN, Rect};
 use crate::look::palette::BannerColours;
 use crate::look::{Palette, sizes};
@@ -15,6 +14,7 @@ fn colours(tone: Tone, palette: &Palette) -> BannerColours {
         Tone::Alarm => palette.alarm,
         Tone::Drill => palette.drill,
         Tone::Warning => palette.unsent_alarm,
+        Tone::Taken => palette.taken_alarm,
         Tone::Ended => palette.ended_alarm,
     }
 }
@@ -22,6 +22,7 @@ fn colours(tone: Tone, palette: &Palette) -> BannerColours {
 fn button_colours(style: Style, palette: &Palette) -> BannerColours {
     match style {
         Style::Alarm(tone) => colours(tone, palette),
+        Style::CallForHelp(tone) => BannerColours { text: palette.unsent_alarm.ground, ..colours(tone, palette) },
         Style::Accept => BannerColours { ground: palette.good_fill, text: palette.on_fill },
         Style::Decline => BannerColours { ground: palette.danger_fill, text: palette.on_fill },
         Style::Plain => BannerColours { ground: palette.surface, text: palette.text },
@@ -35,12 +36,17 @@ pub(super) fn draw(state: &State, palette: &Palette) {
         paint::fill(banner.rect, ground);
         paint::horizontal(x, y + h - 1, w, palette.surface);
         if let Some(place) = banner.icon {
-            paint::icon(if banner.tone == Tone::Ended { Icon::Check } else { Icon::Warning }, place, ICON, text);
+            paint::icon(banner.tone.icon(), place, ICON, text);
         }
         // Stacked accents reach far beyond their line.
         draw::push_clip(x, y, w, h);
         for line in &banner.lines {
             paint::line(&line.text, line.rect, line.face, text);
+        }
+        if let Some(help) = &banner.help {
+            paint::boxed(help.rect, sizes::FIELD_RADIUS, palette.unsent_alarm.ground, palette.unsent_alarm.ground);
+            let inside = Rect { x: help.rect.x + SPACING, w: help.rect.w - 2 * SPACING, ..help.rect };
+            paint::line(&help.text, inside, help.face, palette.unsent_alarm.text);
         }
         draw::pop_clip();
     }
@@ -56,9 +62,13 @@ pub(super) fn draw(state: &State, palette: &Palette) {
 fn draw_button(button: &Button, is_hovered: bool, has_cursor: bool, palette: &Palette) {
     let BannerColours { ground, text } = button_colours(button.style, palette);
     let rect = button.rect;
-    let (inside, ink) = if button.is_filled { (text, ground) } else { (ground, text) };
+    let (inside, ink) = match button.style {
+        Style::CallForHelp(_) if button.is_filled => (text, palette.unsent_alarm.text),
+        _ if button.is_filled => (text, ground),
+        _ => (ground, text),
+    };
     let edge = match button.style {
-        Style::Alarm(_) => text,
+        Style::Alarm(_) | Style::CallForHelp(_) => text,
         Style::Accept | Style::Decline => ground,
         Style::Plain => palette.floating_edge,
     };

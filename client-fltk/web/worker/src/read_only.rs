@@ -44,6 +44,7 @@ pub(crate) fn allows(command: &Command) -> bool {
         | Command::DeleteAccount { .. }
         | Command::Detach { .. }
         | Command::Discard { .. }
+        | Command::DismissAlarmEnd { .. }
         | Command::DismissWarning { .. }
         | Command::Draft { .. }
         | Command::LogIn { .. }

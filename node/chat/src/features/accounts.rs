@@ -7,6 +7,7 @@ use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
 use wire::v2::room::Act;
 
+use super::alarm_lifecycle::duty;
 use super::{addresses, audit, devices, files, rooms};
 use crate::admin::{Flags, InvitationFilter, Subject};
 use crate::credential::StoredCredential;
@@ -139,7 +140,7 @@ pub(crate) fn delete<S: State>(state: &mut S, at: Context, user: u64) -> Result<
         }
         delete(state, at, webhook)?;
     }
-    rooms::members::leave_all(state, user)?;
+    rooms::members::leave_all(state, at, user)?;
     let unsent = state.unsent_files(user)?;
     files::drop_all(state, unsent)?;
     let changed = change_number(state);
@@ -236,5 +237,6 @@ pub(crate) fn set_suspended<S: State>(state: &mut S, at: Context, user: u64, sus
         state.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(user)))?;
         state.write(&Change::InvitationsDropped(InvitationFilter::MadeBy(user)))?;
     }
-    change_flags(state, user, |flags| (flags.suspended, flags.left_directory) = (suspended, false))
+    change_flags(state, user, |flags| (flags.suspended, flags.left_directory) = (suspended, false))?;
+    state.rooms_of(user)?.into_iter().try_for_each(|room| duty::review(state, at, room))
 }

@@ -8,7 +8,7 @@ use wire::replication::op::Auth;
 use wire::v2::request;
 use wire::v2::room::Act;
 
-use super::alarm_lifecycle;
+use super::alarm_lifecycle::rules_0_2;
 use super::blocks::{Contact, require_reach};
 use super::revisions::{find_message, is_outcome_of_revision, may_mention_all};
 use super::rooms::timeline;
@@ -106,15 +106,15 @@ pub(super) fn annotate<S: State>(
     state.write(&Change::MessageAnnotated { conversation, number, pinned, replies, changed })
 }
 
-/// Deletes an existing message. If it was a reply, the reply count of the message that it answered is decremented. If
-/// it was that of an open alarm, the alarm ends.
+/// Deletes an existing message. If it was a reply, the reply count of the message that it answered is decremented. An
+/// open alarm outlives its message.
 pub(super) fn delete_message<S: State>(
     state: &mut S,
     at: Context,
     conversation: u64,
     number: u64,
 ) -> Result<(), S::Error> {
-    alarm_lifecycle::end_if_removed(state, at, conversation, number..=number)?;
+    rules_0_2::end_if_removed(state, at, conversation, number..=number)?;
     let reply_to = state.details(conversation, number, 0)?.references.reply_to;
     let changed = change_number(state);
     state.write(&Change::MessageDeleted { conversation, number, changed })?;

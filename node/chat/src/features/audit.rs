@@ -34,6 +34,9 @@ fn class_of<S: State>(state: &S, by: u64, act: AdminAct) -> Result<AuditClass, S
     if matches!(act, EnrolSecondFactor | RemoveSecondFactor | Provision | RenameAtSource) {
         return Ok(AuditClass::SignIn);
     }
+    if matches!(act, AdminAct::RaiseAlarm | AdminAct::EndAlarm | AdminAct::AnswerFor) {
+        return Ok(AuditClass::Alarm);
+    }
     let is_by_admin = by == 0 || state.user(by)?.is_some_and(|account| account.flags.admin);
     Ok(if is_by_admin { AuditClass::Admin } else { AuditClass::Moderation })
 }

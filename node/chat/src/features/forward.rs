@@ -74,7 +74,7 @@ impl Op for Forward<'_> {
         // so the copy is stored without a writer, and the sending device receives it like any other new message.
         let without_writer = Context { writer: Writer { device: 0, epoch: 0 }, seq: 0, ..at };
         let mut references = References { files, forwarded: true, ..References::default() };
-        let outcome = to.post(state, without_writer, &text, &mut references)?;
+        let outcome = to.post(state, without_writer, &text, &mut references, None)?;
         if let Outcome::Posted { reach, .. } = outcome {
             return Ok(Outcome::RoomChanged(reach));
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use wire::limits::{DELETE_INDICES_MAX, ITEMS_PER_REQUEST_MAX, MENTIONS_MAX, MESSAGE_TEXT_BYTES_MAX};
 use wire::names::{found_by, looks_like};
-use wire::replication::command::{Outcome, Refusal};
+use wire::replication::command::{AlarmRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
 use wire::v2::file::{FallbackLine, with_fallback};
@@ -13,17 +13,19 @@ use wire::v2::item::MENTION_ALL;
 use wire::v2::room::Act;
 use wire::v2::{Code, request};
 
-use super::alarm_lifecycle::{self, AlarmMessage};
+use super::alarm_lifecycle::alerts::{Post, Verdict};
+use super::alarm_lifecycle::row::AlarmMessage;
 use super::annotations::{annotate, delete_message};
 use super::conversations::{check_peer, check_peer_name, direct_with};
 use super::rooms::timeline;
 use super::{audit, files, revisions};
 use crate::admin::Subject;
+use crate::alert::Alert;
 use crate::file::Stage;
 use crate::message::References;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::resolve::{Chat, Resolved, resolve};
-use crate::rule::{Context, Rejection, RuleResult, bounded, live};
+use crate::rule::{Context, Rejection, RuleResult, bounded, live, require};
 use crate::state::{Change, Lookup, Rows, State};
 
 /// Destination of a message. For an account or a name, the direct conversation is created if there is none. The
@@ -117,7 +119,7 @@ impl Op for SendMessage<'_> {
         files::require_decodable(&self.references.files, at)?;
         let references = &mut self.references.clone();
         files::resolve_uploads(state, at.user, &mut references.files)?;
-        self.to.post(state, at, self.text, references)
+        self.to.post(state, at, self.text, references, None)
     }
 
     fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
@@ -146,13 +148,15 @@ impl<'a> SendMessage<'a> {
 }
 
 impl Recipient<'_> {
-    /// Stores a message from `at.user`, whose attachments have the ids of their files.
+    /// Stores a message from `at.user`, whose attachments have the ids of their files. `alert` is what its sender says
+    /// that it reports, which matters only in an alarm room.
     pub(super) fn post<S: State>(
         self,
         state: &mut S,
         at: Context,
         text: &str,
         references: &mut References,
+        alert: Option<&Alert>,
     ) -> RuleResult<S> {
         let (conversation, reach) = match self {
             Recipient::Chat(Chat::Id(id)) if state.conversation(id)?.is_none() => {
@@ -164,11 +168,9 @@ impl Recipient<'_> {
         };
         revisions::check_references(state, conversation, at.user, references)?;
         revisions::mention_author(state, (conversation, references.reply_to), at.user, &mut references.mentions)?;
-        let alarm = match reach {
-            Some(_) => alarm_lifecycle::raised_by_message(state, at, conversation, references.reply_to)?,
-            None => None,
-        };
-        if alarm.is_some() && !references.mentions.contains(&MENTION_ALL) {
+        let post = Post { room: conversation, text, is_reply: references.reply_to != 0, alert };
+        let verdict = if reach.is_some() { Verdict::of(state, at, post)? } else { Verdict::default() };
+        if verdict.rings() && !references.mentions.contains(&MENTION_ALL) {
             references.mentions.insert(0, MENTION_ALL);
             references.mentions.truncate(MENTIONS_MAX);
         }
@@ -187,9 +189,7 @@ impl Recipient<'_> {
             references,
         })?;
         annotate(state, conversation, references.reply_to, |original| original.replies += 1)?;
-        if let Some(settings) = alarm {
-            alarm_lifecycle::start(state, at, AlarmMessage { room: conversation, number, id }, settings, false)?;
-        }
+        verdict.apply(state, at, AlarmMessage { room: conversation, number, id })?;
         Ok(match reach {
             Some(reach) => Outcome::Posted { conversation, number, id, reach },
             None => Outcome::Sent { conversation, number, id },
@@ -309,6 +309,8 @@ impl Op for DeleteMessages<'_> {
                 }
                 Some(_) | None => return Err(Rejection::Refused(Refusal::NotYours)),
             }
+            let is_open_alarm = state.alarm(conversation, number)?.is_some_and(|alarm| alarm.end.is_none());
+            require(!is_open_alarm, AlarmRefusal::StillOpen)?;
             live_ones.push(number);
         }
         for &number in &live_ones {

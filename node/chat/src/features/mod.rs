@@ -6,7 +6,6 @@ pub mod accounts;
 pub(crate) mod addresses;
 pub mod admin;
 mod alarm_lifecycle;
-mod alarm_limits;
 pub mod alarms;
 pub mod annotations;
 pub mod audit;
@@ -121,6 +120,10 @@ crate::op::ops! {
     end_alarm: alarms::EndAlarm,
     set_calls: admin::SetCalls,
     set_meeting_url: admin::SetMeetingUrl<'a>,
+    erase_roll_call: alarms::EraseRollCall,
+    alarm_with_key: alarms::RaiseAlarmWithKey<'a>,
+    post_webhook_alert: webhooks::PostWebhookAlert<'a>,
+    note_unreachable: alarms::NoteUnreachable,
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! A user's choices of when to be notified. Apply does not interpret them.
+//! A user's choices of when to be notified. Apply reads them only to find who is on duty for an alarm.
 
 use serde::{Deserialize, Serialize};
 use wire::replication::command::Outcome;
@@ -7,6 +7,7 @@ use wire::v2::Code;
 use wire::v2::notify::{NotifyLevel, QuietPeriod};
 use wire::v2::request::{Notify, QuietHours};
 
+use super::alarm_lifecycle::duty;
 use super::pins::check_own_conversation;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::records::Table;
@@ -50,6 +51,7 @@ impl Op for SetNotify {
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         check_own_conversation(state, self.conversation, at.user)?;
         CHOICES.put(state, at.user, self.conversation, self.value)?;
+        duty::review(state, at, self.conversation)?;
         Ok(Outcome::Done)
     }
 

@@ -3,7 +3,7 @@
 use wire::replication::command::{Outcome, Refusal};
 use wire::v2::admin::Setting;
 
-use super::alarm_lifecycle;
+use super::alarm_lifecycle::rules_0_2;
 use crate::rule::{Context, Rejection, RuleResult, change_number};
 use crate::state::{Change, Lookup, Rows, State};
 use crate::time::{Cutoff, JUMP_MS_MIN};
@@ -43,7 +43,7 @@ pub(crate) fn expire<S: State>(state: &mut S, at: Context, conversation: u64, no
     let Some(upto) = state.expired_upto(conversation, cutoff, EXPIRED_ROWS_MAX)? else {
         return Err(Rejection::Refused(Refusal::NoSuchConversation));
     };
-    alarm_lifecycle::end_if_removed(state, at, conversation, 0..=upto)?;
+    rules_0_2::end_if_removed(state, at, conversation, 0..=upto)?;
     state.write(&Change::MessagesExpired { conversation, upto, count_max: EXPIRED_ROWS_MAX })?;
     if room.is_some_and(|room| room.floor < upto) {
         let changed = change_number(state);

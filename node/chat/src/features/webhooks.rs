@@ -14,7 +14,7 @@ use wire::v2::room::{Act, Role};
 
 use super::accounts::change_flags;
 use super::admin::invitations::parse_digest;
-use super::messages::{Recipient, SendMessage};
+use super::messages::Recipient;
 use super::powers::{Power, require_admin_for};
 use super::rooms::members::admit;
 use super::rooms::timeline::{add_notice, enter};
@@ -22,6 +22,7 @@ use super::settings::check_nickname;
 use super::signup::Signup;
 use super::{audit, revisions};
 use crate::admin::Subject;
+use crate::alert::Alert;
 use crate::credential::StoredCredential;
 use crate::message::References;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
@@ -128,7 +129,7 @@ impl Op for PostWebhook<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        self.post(state, at, &[])
+        self.post(state, at, &[], None)
     }
 
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
@@ -138,7 +139,7 @@ impl Op for PostWebhook<'_> {
 
 impl PostWebhook<'_> {
     /// Posts the message, which also mentions the users with the ids `people`.
-    fn post<S: State>(&self, state: &mut S, at: Context, people: &[u64]) -> RuleResult<S> {
+    fn post<S: State>(&self, state: &mut S, at: Context, people: &[u64], alert: Option<&Alert>) -> RuleResult<S> {
         let Webhook { user, room, by } = state.webhook(&self.digest)?.ok_or(Rejection::Refused(Refusal::NoSuchUser))?;
         let since_ms = at.time_ms.saturating_sub(KEY_LIFETIME_MS);
         if let Some(key) = &self.key
@@ -153,10 +154,10 @@ impl PostWebhook<'_> {
         // An alert that notifies nobody is better than one that is refused.
         let all = (self.mentions_all && revisions::may_mention_all(&settings, own)).then_some(MENTION_ALL);
         let mentions = all.into_iter().chain(people.iter().copied()).collect();
-        let references = References { mentions, ..References::default() };
+        let mut references = References { mentions, ..References::default() };
         let message = state.next_ids().message;
-        let send = SendMessage { to: Recipient::Chat(Chat::Id(room)), text: self.text, references };
-        let outcome = send.apply(state, Context { user, ..at })?;
+        let to = Recipient::Chat(Chat::Id(room));
+        let outcome = to.post(state, Context { user, ..at }, self.text, &mut references, alert)?;
         if let Some(key) = &self.key {
             state.write(&Change::WebhookKeyUsed { user, key, message, time_ms: at.time_ms, since_ms })?;
         }
@@ -191,10 +192,42 @@ impl Op for PostWebhookWithMentions<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        self.post.post(state, at, &self.people)
+        self.post.post(state, at, &self.people, None)
     }
 
     fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
         self.post.is_retry_of(rows, user, first)
+    }
+}
+
+/// A post of a webhook that says what it reports. It is an op of its own, because the fields of a released op are fixed.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PostWebhookAlert<'a> {
+    /// The message.
+    #[serde(borrow)]
+    pub message: PostWebhookWithMentions<'a>,
+    /// What it reports.
+    pub alert: Alert,
+}
+
+impl Op for PostWebhookAlert<'_> {
+    fn cost(&self) -> Cost {
+        self.message.cost()
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        self.message.authorize(auth)
+    }
+
+    fn validate(&self) -> bool {
+        self.message.validate() && self.alert.is_bounded()
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        self.message.post.post(state, at, &self.message.people, Some(&self.alert))
+    }
+
+    fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
+        self.message.is_retry_of(rows, user, first)
     }
 }

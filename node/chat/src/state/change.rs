@@ -6,6 +6,8 @@ use wire::v2::admin::Setting;
 
 use super::rows::{NameKeys, NextIds, Revocation, TokenRole};
 use crate::admin::{AuditRow, Flags, ImportKey, ImportProgress, Invitation, InvitationFilter, Report, ReportContext};
+use crate::alarm::{Alarm, Attendance};
+use crate::alert::AlertKey;
 use crate::credential::StoredCredential;
 use crate::message::References;
 use crate::push::Subscription;
@@ -692,4 +694,64 @@ pub enum Change<'a> {
     },
     /// The meeting URL is set, or with `None` removed.
     MeetingUrlSet(Option<&'a str>),
+    /// An alarm is raised, or ends.
+    AlarmSet {
+        /// Id of the room.
+        room: u64,
+        /// The alarm.
+        alarm: Alarm,
+    },
+    /// The roll call of a new alarm gets its people: the room's members, except bots and suspended accounts.
+    RollCallBegun {
+        /// Id of the room.
+        room: u64,
+        /// [`Alarm::number`] of the alarm.
+        number: u64,
+        /// Number of the open alarm that it follows. The people of that roll call are added too, and whoever needs help
+        /// there needs it here.
+        continues: Option<u64>,
+    },
+    /// An alarm from release 0.2.0 gets the roll call that follows from the room's members and their records.
+    RollCallAdopted {
+        /// Id of the room.
+        room: u64,
+        /// The alarm.
+        alarm: Alarm,
+    },
+    /// A person's line in a roll call changes.
+    AttendanceSet {
+        /// Id of the room.
+        room: u64,
+        /// [`Alarm::number`] of the alarm.
+        number: u64,
+        /// Id of the person.
+        user: u64,
+        /// The new line.
+        attendance: Attendance,
+    },
+    /// An alarm is removed with its roll call.
+    RollCallErased {
+        /// Id of the room.
+        room: u64,
+        /// [`Alarm::number`] of the alarm.
+        number: u64,
+    },
+    /// A sender's fault has rung, or is over. The row goes with the alarm's message, because its key may reveal the text.
+    AlertSet {
+        /// Id of the room.
+        room: u64,
+        /// Id of the sender.
+        sender: u64,
+        /// Key of the fault.
+        key: AlertKey,
+        /// [`Alarm::number`] of the alarm with which it has rung; `None` once it is over.
+        number: Option<u64>,
+    },
+    /// All faults of a sender in a room count as over.
+    AlertsDropped {
+        /// Id of the room.
+        room: u64,
+        /// Id of the sender.
+        sender: u64,
+    },
 }

@@ -404,6 +404,10 @@ impl pb::chat_server::Chat for Service {
         self.ask("roll_call", request, |reply| reply.roll_call).await
     }
 
+    async fn erase_roll_call(&self, request: Request<pb::EraseRollCallRequest>) -> Answer<pb::Done> {
+        self.ask("erase_roll_call", request, |reply| reply.done).await
+    }
+
     async fn get_picture(&self, request: Request<pb::GetPictureRequest>) -> Answer<pb::Image> {
         self.ask("picture", request, |reply| reply.image).await
     }

@@ -164,7 +164,7 @@ impl TokenStatus {
                 TokenStatus::Replaced { rank }
             }
             (Some(TokenRole::Current | TokenRole::Pending), Some(known)) => TokenStatus::Valid {
-                who: Identity { user: known.user, device, read_only: false },
+                who: Identity { user: known.user, device, read_only: false, is_board: reader.is_board(device)? },
                 seen_ms: known.seen_ms,
                 rank,
             },

@@ -119,6 +119,7 @@ pub(super) fn admin_refusal_text(refusal: &AdminRefusal) -> ErrorText {
         | AdminRefusal::BadInvitation
         | AdminRefusal::UnknownUser(_)
         | AdminRefusal::IsBot
+        | AdminRefusal::IsBoard
         | AdminRefusal::NotBot
         | AdminRefusal::NoSuchMessage
         | AdminRefusal::NoSuchReport

@@ -57,6 +57,9 @@ const FAILOVER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Polling interval during that wait.
 const FAILOVER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// Error text for the key of a board. Reads of this dialect would show it all accounts.
+const NOT_FOR_BOARDS: &str = "the key of a board does not work with this service";
+
 /// Error text where only tokens count.
 const TOKEN_REQUIRED: &str = "This server knows callers of package chat by tokens only: log in with samira.v2.";
 
@@ -170,7 +173,10 @@ impl<C: Cluster> Callers<C> {
         name: &str,
     ) -> Result<LegacyLogin, AuthError> {
         if let Some(bearer) = bearer {
-            let Identity { user, device, .. } = bearer::verify(&self.backend, origin, bearer).await?;
+            let Identity { user, device, is_board, .. } = bearer::verify(&self.backend, origin, bearer).await?;
+            if is_board {
+                return Err(AuthError::Denied(NOT_FOR_BOARDS.into()));
+            }
             let account =
                 self.backend.queries.run(move |reader| reader.user(user).map(|found| found.map(|u| u.name.clone())));
             let Some(known) = account.await? else { return Err(AuthError::BadToken(bearer::UNKNOWN)) };

@@ -33,7 +33,7 @@ impl LegacyLogin {
     /// Identity of the session for reads and writes; device 0 if there is none.
     pub(super) fn identity(&self) -> Identity {
         let device = if let Credential::Device(device) = self.by { device } else { 0 };
-        Identity { user: self.id, device, read_only: self.is_read_only() }
+        Identity { user: self.id, device, read_only: self.is_read_only(), is_board: false }
     }
 
     /// Whether the session may only read until a quorum answers. It has no device until then.

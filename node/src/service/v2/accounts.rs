@@ -122,9 +122,9 @@ pub(super) async fn open_session<C: Cluster>(
     let read = backend.queries.run(move |reader| {
         // A new token of a bot is no takeover that its owner must learn of.
         let reset_ms = reader.user(user)?.map_or(0, |found| found.flags.reset_ms);
-        Ok((reader.profile(user)?, reader.last_seq(device)?, reset_ms))
+        Ok((reader.profile(user)?, reader.last_seq(device)?, reset_ms, reader.is_board(device)?))
     });
-    let (account, last_seq, reset_ms) = read.await?;
+    let (account, last_seq, reset_ms, is_board) = read.await?;
     let account = account.ok_or_else(|| no_account(stale))?;
     let failed = backend.login_throttle.take_missed(AccountHash::of(&account.username));
     let session = Session {
@@ -142,7 +142,7 @@ pub(super) async fn open_session<C: Cluster>(
         reset_ms,
         first_login: origin == Origin::FirstLogin,
     };
-    let who = Identity { user, device, read_only: stale };
+    let who = Identity { user, device, read_only: stale, is_board };
     let token_hash = match token {
         SessionToken::None => None,
         SessionToken::Issued(token) | SessionToken::Kept(token) => Some(token_hash(&token)),
@@ -416,7 +416,8 @@ pub(super) async fn run<C: Cluster>(
             }
             let update = if confirm { Update::AccountDeleted } else { Update::Nothing };
             let webhooks = account.iter().flat_map(|own| &own.webhooks).map(String::as_str).collect();
-            Ok(Done { update, ..requester.reply(Reply::Lost(Lost { count, stale, webhooks })) })
+            let alarm_rooms = account.iter().flat_map(|own| &own.alarm_rooms).map(String::as_str).collect();
+            Ok(Done { update, ..requester.reply(Reply::Lost(Lost { count, stale, webhooks, alarm_rooms })) })
         }
     }
 }

@@ -81,6 +81,27 @@ macro_rules! idempotent_write {
 }
 wire::with_idempotent_writes!(idempotent_write);
 
+/// Whether a board may send a request: it may read its account's messages, and nothing else. Apply decides about writes
+/// with a sequence number, because a refusal has to use that up.
+pub(super) fn is_for_boards(request: &Request<'_>) -> bool {
+    matches!(
+        request,
+        Request::Ping(_)
+            | Request::Logout(_)
+            | Request::Account(_)
+            | Request::Sync(_)
+            | Request::Unread(_)
+            | Request::Conversations(_)
+            | Request::Open(_)
+            | Request::Next(_)
+            | Request::History(_)
+            | Request::Revisions(_)
+            | Request::Mark(_)
+            | Request::Typing(_)
+            | wire::with_idempotent_writes!(any_write)
+    )
+}
+
 /// Plans a request.
 ///
 /// # Errors
@@ -160,6 +181,8 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
         }
         Request::Members(members) => query(QueryJob::members(members)?),
         Request::RollCall(wanted) => Ok(Plan::Job(V2Job::RollCall(wanted.clone()))),
+        Request::RollCalls(wanted) => Ok(Plan::Job(V2Job::RollCalls(wanted.clone()))),
+        Request::OpenAlerts(wanted) => Ok(Plan::Job(V2Job::Alerts { room: wanted.conversation })),
         Request::People(people) => {
             check_list(&people.users, PEOPLE_PER_REPLY_MAX)?;
             query(QueryJob::People(people.users.clone()))

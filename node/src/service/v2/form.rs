@@ -141,6 +141,7 @@ fn halve_list(message: &mut FromNode<'_>) -> bool {
         reply!(Reply::Members(page)) => halve(&mut page.members, 1, &mut page.more),
         reply!(Reply::RollCall(page)) => halve(&mut page.people, 1, &mut page.more),
         reply!(Reply::Accounts(page)) => halve(&mut page.accounts, 1, &mut page.more),
+        reply!(Reply::RollCalls(page)) => halve(&mut page.roll_calls, 1, &mut page.more),
         reply!(Reply::Invitations(page)) => halve(&mut page.invitations, 1, &mut page.more),
         reply!(Reply::Reports(page)) => halve(&mut page.reports, 1, &mut page.more),
         reply!(Reply::Audit(page)) => halve(&mut page.audit, 1, &mut page.more),
@@ -149,7 +150,9 @@ fn halve_list(message: &mut FromNode<'_>) -> bool {
             found.before = found.messages.last().filter(|_| is_halved).map_or(found.before, |last| last.id);
             is_halved
         }
-        reply!(Reply::Lost(lost)) => halve(&mut lost.webhooks, 0, &mut false),
+        reply!(Reply::Lost(lost)) => {
+            halve(&mut lost.webhooks, 0, &mut false) || halve(&mut lost.alarm_rooms, 0, &mut false)
+        }
         reply!(Reply::Health(health)) => {
             halve(&mut health.findings, 0, &mut false) || halve(&mut health.problems, 1, &mut false)
         }
@@ -233,6 +236,7 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         }
         reply!(Reply::Members(page)) => page.members.iter_mut().for_each(|member| person(&mut member.person)),
         reply!(Reply::RollCall(page)) => page.people.iter_mut().for_each(|entry| person(&mut entry.person)),
+        reply!(Reply::RollCalls(page)) => page.roll_calls.iter_mut().for_each(|listed| listed.text = ""),
         FromNode::Event(Some(Event::Room(changed))) => changed.room.name = "",
         reply!(Reply::Mentioned(found)) => found.unreached.truncate(1),
         reply!(Reply::Image(image)) => image.jpeg = "",
@@ -244,6 +248,7 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         reply!(Reply::Accounts(page)) => page.accounts.iter_mut().for_each(|account| {
             person(&mut account.person);
             account.webhooks.clear();
+            account.alarm_rooms.clear();
             (account.method, account.source_name, account.second_factor, account.paused) = Default::default();
         }),
         reply!(Reply::Invitations(page)) => {
@@ -370,6 +375,10 @@ mod tests {
             alarm_mode: 2,
             silent: true,
             alarm: Some(Alarm {
+                earlier: 999,
+                first: big,
+                in_charge: big,
+                everybody: true,
                 number: big,
                 sender: big,
                 time_ms: 1000 * big,
@@ -411,6 +420,7 @@ mod tests {
             seen_ms: time_ms,
             devices: big,
             webhooks: vec![name; 3],
+            alarm_rooms: vec![name; 3],
             method: 2,
             source_name: name,
             second_factor: true,
@@ -488,7 +498,17 @@ mod tests {
                 total: 5000,
                 count: 5000,
                 needs_help: 5000,
-                people: vec![RollCallEntry { person, answer: 2, delay_s: 99_999, by: big, unreachable: true }; 3],
+                people: vec![
+                    RollCallEntry {
+                        person,
+                        answer: 2,
+                        delay_s: 99_999,
+                        by: big,
+                        unreachable: true,
+                        helped: true
+                    };
+                    3
+                ],
                 more,
                 stale,
             }),

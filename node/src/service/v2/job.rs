@@ -16,20 +16,22 @@ use node_storage::query::timeline::{HistoryPage, Span};
 use node_storage::query::{QueryError, StateReader};
 use node_storage::query_pool::Queries;
 use wire::limits::{
-    CONVERSATIONS_PER_REPLY_MAX, MESSAGE_TEXT_BYTES_MAX, MESSAGES_PER_REPLY_MAX, PEOPLE_COUNTED_MAX,
-    PEOPLE_PER_REPLY_MAX, PREVIEW_BYTES_MAX, REPLY_CONTENT_BYTES_MAX, VIEW_LIMIT_DEFAULT,
+    ALERTS_PER_REPLY_MAX, CONVERSATIONS_PER_REPLY_MAX, MESSAGE_TEXT_BYTES_MAX, MESSAGES_PER_REPLY_MAX,
+    PEOPLE_COUNTED_MAX, PEOPLE_PER_REPLY_MAX, PREVIEW_BYTES_MAX, REPLY_CONTENT_BYTES_MAX, ROLL_CALLS_PER_REPLY_MAX,
+    VIEW_LIMIT_DEFAULT,
 };
 use wire::names::Pattern;
-use wire::replication::command::{Outcome, Refusal};
+use wire::replication::command::{Outcome, Refusal, RoomRefusal};
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
 use wire::v2::call::{OwnedSignal, Signalled};
 use wire::v2::item::Conversation;
+use wire::v2::roll_call::RollCalls;
 use wire::v2::{Code, Event, Reply, reply, request};
 
 use super::accounts::{self, AccountJob, Authenticate};
 use super::admin::{self, AdminJob, CodeDigest};
-use super::alarms::RollCallRows;
+use super::alarms::{self, RollCallRows};
 use super::calls::check::{self, Authorized};
 use super::calls::relay;
 use super::feed::{Found, From};
@@ -79,6 +81,10 @@ pub(super) enum V2Job {
     Next(request::Next),
     History(request::History),
     RollCall(request::ReadRollCall),
+    RollCalls(request::ListRollCalls),
+    Alerts {
+        room: u64,
+    },
     Users {
         pattern: Pattern,
         skip: u64,
@@ -112,6 +118,8 @@ impl V2Job {
             | V2Job::Next(_)
             | V2Job::History(_)
             | V2Job::RollCall(_)
+            | V2Job::RollCalls(_)
+            | V2Job::Alerts { .. }
             | V2Job::Admin(_)
             | V2Job::Query(QueryJob::Revisions(_) | QueryJob::Search(_)) => {
                 REPLY_CONTENT_BYTES_MAX + MESSAGE_TEXT_BYTES_MAX
@@ -186,6 +194,8 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: 
         V2Job::Next(next) => self::next(&backend, requester, next).await,
         V2Job::History(history) => self::history(&backend, requester, history).await,
         V2Job::RollCall(wanted) => roll_call(&backend, requester, wanted).await,
+        V2Job::RollCalls(wanted) => roll_calls(&backend, requester, wanted).await,
+        V2Job::Alerts { room } => alerts(&backend, requester, room).await,
         V2Job::Users { pattern, skip, limit } => users(&backend, requester, pattern, (skip, limit)).await,
         V2Job::Typing { conversation, on } => typing(&backend, requester, conversation, on).await,
         V2Job::Signal(unchecked) => signal(&backend, requester, *unchecked).await,
@@ -419,6 +429,29 @@ async fn roll_call<C: Cluster>(
 ) -> Result<Done, Rejection> {
     let rows = RollCallRows::read(backend, requester.who, wanted).await?;
     Ok(Done { requester, frame: None, update: Update::RollCall(Box::new(rows)) })
+}
+
+async fn roll_calls<C: Cluster>(
+    backend: &Backend<C>,
+    requester: Requester,
+    request::ListRollCalls { conversation, before }: request::ListRollCalls,
+) -> Result<Done, Rejection> {
+    let who = requester.who;
+    let before = if before == 0 { u64::MAX } else { before };
+    let read =
+        backend.read(who, move |reader, _| reader.roll_calls(who.user, conversation, before, ROLL_CALLS_PER_REPLY_MAX));
+    let Read { value, stale } = read.await?;
+    let (listed, more) = value.ok_or_else(|| Rejection::from(&Refusal::Room(RoomRefusal::NeedsModerator)))?;
+    let roll_calls = listed.iter().map(alarms::summary).collect();
+    Ok(requester.reply(Reply::RollCalls(RollCalls { roll_calls, more, stale })))
+}
+
+async fn alerts<C: Cluster>(backend: &Backend<C>, requester: Requester, room: u64) -> Result<Done, Rejection> {
+    let who = requester.who;
+    let read = backend.read(who, move |reader, _| reader.alerts(who.user, room, ALERTS_PER_REPLY_MAX));
+    let Read { value, stale } = read.await?;
+    let messages = value.ok_or_else(|| Rejection::no_such_conversation(stale))?;
+    Ok(requester.reply(Reply::Messages(alarms::alerts(&messages, who.device, stale))))
 }
 
 async fn users<C: Cluster>(

@@ -119,6 +119,11 @@ impl Presence {
         self.local.contains_key(&user) || self.is_elsewhere(user)
     }
 
+    /// Ids of the users who are online. One who is connected to several nodes occurs several times.
+    pub(super) fn online(&self) -> impl Iterator<Item = u64> {
+        self.local.keys().chain(self.remote.values().flat_map(|remote| &remote.users)).copied()
+    }
+
     // ---- watching other users ----
 
     /// Makes a connection watch the users `now` instead of `before`. Both lists must be sorted. Only their differences

@@ -265,7 +265,7 @@ impl From<AlarmRefusal> for Rejection {
             }
             AlarmRefusal::TooMany => (Code::LimitReached, "you have raised several alarms just now: wait for a minute"),
             AlarmRefusal::TooLate => (Code::AlarmTooLate, "the servers could not store the alarm in time"),
-            AlarmRefusal::AlreadyRinging => (Code::NotAllowed, "an alarm is already ringing in this room"),
+            AlarmRefusal::AlreadyRinging => (Code::NotAllowed, "this alert is already ringing in this room"),
             AlarmRefusal::StillOpen => (Code::NotAllowed, "this room has an open alarm, which must be ended first"),
             AlarmRefusal::NoAlarm => (Code::NoSuchMessage, "this room has had no alarm that you can see"),
             AlarmRefusal::Replaced => (Code::Outdated, "a newer alarm has replaced this one"),
@@ -277,6 +277,18 @@ impl From<AlarmRefusal> for Rejection {
             }
             AlarmRefusal::NotListed => (Code::NotAllowed, "this person is not in the roll call"),
             AlarmRefusal::NeedsHelp => (Code::Outdated, "this person has asked for help, and was not marked as safe"),
+            AlarmRefusal::Nobody => (Code::NotAllowed, "an alarm would reach nobody: add somebody else to the room"),
+            AlarmRefusal::JustAnswered => (Code::NotAllowed, "this alert was answered less than 10 minutes ago"),
+            AlarmRefusal::TooManyAlerts => {
+                (Code::LimitReached, "this room has too many open alerts: somebody must answer or end its alarm")
+            }
+            AlarmRefusal::SeveralAlerts => {
+                (Code::Outdated, "this alarm has several alerts, so only a person can end it")
+            }
+            AlarmRefusal::JoinedLater => {
+                (Code::NotAllowed, "you were not in this room when the alarm was raised, so you cannot answer it")
+            }
+            AlarmRefusal::NoRollCall => (Code::NoSuchMessage, "this roll call does not exist, or was erased"),
             AlarmRefusal::BotIsModerator => (
                 Code::NotAllowed,
                 "a bot or webhook is a moderator here, so its messages would raise alarms: make it a member first",
@@ -330,6 +342,9 @@ impl From<&AdminRefusal> for Rejection {
             AdminRefusal::UnknownUser(user) => return Rejection::from(&RoomRefusal::UnknownUser(*user)),
             AdminRefusal::IsBot => {
                 not_allowed("this account is a bot: it has a token instead of a password, and cannot administer")
+            }
+            AdminRefusal::IsBoard => {
+                not_allowed("the key of a board can only send and receive messages, and raise alarms")
             }
             AdminRefusal::NotBot => not_allowed("this account is not a bot, so it has no token"),
             AdminRefusal::Blocking(name) => not_allowed(&format!("you have blocked {name}: unblock them first")),

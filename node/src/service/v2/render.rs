@@ -64,7 +64,7 @@ pub(crate) fn room(room: &chat_state::room::Room) -> Room<'_> {
         picture: room.picture,
         alarm_mode: room.alarms.settings.map_or(0, |settings| settings.mode.number()),
         silent: room.alarms.settings.is_some_and(|settings| settings.is_silent),
-        alarm: room.alarms.latest.map(|alarm| alarm.wire()),
+        alarm: room.alarms.wire(),
     }
 }
 
@@ -177,6 +177,7 @@ pub(crate) fn account_info(row: &ListedAccount) -> AccountInfo<'_> {
         seen_ms,
         devices,
         webhooks: row.webhooks.iter().map(String::as_str).collect(),
+        alarm_rooms: row.alarm_rooms.iter().map(String::as_str).collect(),
         method: row.login.method.number(),
         source_name: &row.login.source_name,
         second_factor: row.login.has_second_factor,

@@ -20,7 +20,7 @@ use crate::connection::bridge::ConnId;
 use crate::service::client_clocks::ClientClock;
 
 /// Identity of a session without a login.
-pub(super) const ANONYMOUS: Identity = Identity { user: 0, device: 0, read_only: true };
+pub(super) const ANONYMOUS: Identity = Identity { user: 0, device: 0, read_only: true, is_board: false };
 
 /// Sender of a request, as it was when the job began.
 #[derive(Debug, Clone, Copy)]

@@ -14,6 +14,7 @@ use node_base::tunables::tunables;
 use node_consensus::raft::io::propose::ProposeError;
 use node_storage::query::sync::RoomSync;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, PIPELINE_MAX, PROTOCOL_VERSION};
+use wire::replication::command::AdminRefusal;
 use wire::replication::op::Auth;
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::{Identity, Step};
@@ -87,10 +88,20 @@ pub(super) fn node_list(nodes: &[NodeAddress]) -> List<'_, Node<'_>> {
 }
 
 impl<C: Cluster> V2<C> {
+    /// Ids of the users who are online on any node.
+    pub(in crate::service) fn online_users(&self) -> BTreeSet<u64> {
+        self.presence.online().collect()
+    }
+
     // ---- requests and jobs ----
 
     pub(super) fn step(&mut self, session: &mut V2Session, step: Step<'_>) {
         match step {
+            Step::Execute { id, request }
+                if session.who().is_some_and(|who| who.is_board) && !dispatch::is_for_boards(&request) =>
+            {
+                self.answer(session, id, &Err(Rejection::from(&AdminRefusal::IsBoard)));
+            }
             Step::Execute { id, request } => match dispatch::plan(&request, session.secure) {
                 Ok(plan) => self.execute(session, id, plan),
                 Err(rejection) => self.answer(session, id, &Err(rejection)),

@@ -12,7 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chat_state::admin::{ImportKey, ImportProgress, Invitation, Report};
-use chat_state::alarm::{Alarm, AnswerCounts};
+use chat_state::alarm::{Alarm, AnswerCounts, Attendance};
+use chat_state::alert::AlertKey;
 use chat_state::credential::StoredCredential;
 use chat_state::features::revisions::REACTION_QUOTA_BYTES;
 use chat_state::file::File;
@@ -35,8 +36,8 @@ use crate::tables::rows::{Prepared as _, capped, sql};
 use crate::tables::usage::Changes;
 use crate::tables::writers::{KeptOutcomes, Writers};
 use crate::tables::{
-    admin, alarms, details, device_rows, expiry, files, imports, name_keys, records, rooms, roster, rows, sign_in,
-    webhooks,
+    admin, alarms, attendance, details, device_rows, expiry, files, imports, name_keys, records, rooms, roster, rows,
+    sign_in, webhooks,
 };
 use node_base::tunables::tunables;
 
@@ -362,8 +363,57 @@ impl Rows for Tx<'_> {
         rooms::successor(self.connection, room, user)
     }
 
-    fn answer_counts(&self, room: u64, alarm: &Alarm) -> rusqlite::Result<AnswerCounts> {
-        alarms::answer_counts(self.connection, room, alarm)
+    fn cluster_version(&self) -> u16 {
+        self.progress.cluster_version
+    }
+
+    fn alarm_room_successor(&self, room: u64) -> rusqlite::Result<Option<(u64, room::Membership)>> {
+        rooms::alarm_room_successor(self.connection, room)
+    }
+
+    fn latest_alarms(&self) -> rusqlite::Result<Vec<(u64, Alarm)>> {
+        let rooms = alarms::by_room(self.connection)?;
+        Ok(rooms.into_iter().filter_map(|(room, alarms)| Some((room, alarms.latest?))).collect())
+    }
+
+    fn alarm(&self, room: u64, number: u64) -> rusqlite::Result<Option<Alarm>> {
+        alarms::alarm(self.connection, room, number)
+    }
+
+    fn open_alarms(&self, room: u64) -> rusqlite::Result<Vec<Alarm>> {
+        alarms::open_alarms(self.connection, room)
+    }
+
+    fn alarm_of_alert(&self, room: u64, sender: u64, key: AlertKey) -> rusqlite::Result<Option<Alarm>> {
+        alarms::alarm_of_alert(self.connection, room, sender, key)
+    }
+
+    fn attendance(&self, room: u64, number: u64, user: u64) -> rusqlite::Result<Option<Attendance>> {
+        attendance::get(self.connection, room, number, user)
+    }
+
+    fn alerted(&self, room: u64, number: u64) -> rusqlite::Result<Vec<u64>> {
+        attendance::alerted(self.connection, room, number)
+    }
+
+    fn answer_counts(&self, room: u64, number: u64) -> rusqlite::Result<AnswerCounts> {
+        attendance::counts(self.connection, room, number)
+    }
+
+    fn answer_counts_in_0_2(&self, room: u64, alarm: &Alarm) -> rusqlite::Result<AnswerCounts> {
+        attendance::counts_in_0_2(self.connection, room, alarm)
+    }
+
+    fn holders_of_answers(&self, room: u64, number: u64) -> rusqlite::Result<Vec<u64>> {
+        attendance::holders_of_answers(self.connection, room, number)
+    }
+
+    fn moderators(&self, room: u64) -> rusqlite::Result<Vec<u64>> {
+        alarms::moderators(self.connection, room)
+    }
+
+    fn has_recipient(&self, room: u64, sender: u64) -> rusqlite::Result<bool> {
+        alarms::has_recipient(self.connection, room, sender)
     }
 
     fn has_moderator_bot(&self, room: u64) -> rusqlite::Result<bool> {
@@ -720,6 +770,15 @@ impl Rows for Tx<'_> {
             Change::CredentialsRedated { after_ms, time_ms } => self.redate_credentials(after_ms, time_ms)?,
             Change::BoardDeclared { device } => self.declare_board(device)?,
             Change::MeetingUrlSet(url) => admin::set_meeting_url(db, url)?,
+            Change::AlarmSet { room, ref alarm } => alarms::set_alarm(db, room, alarm)?,
+            Change::RollCallBegun { room, number, continues } => attendance::begin(db, room, number, continues)?,
+            Change::RollCallAdopted { room, ref alarm } => attendance::adopt(db, room, alarm)?,
+            Change::AttendanceSet { room, number, user, attendance } => {
+                attendance::set(db, room, number, user, attendance)?
+            }
+            Change::RollCallErased { room, number } => self.erase_roll_call(room, number)?,
+            Change::AlertSet { room, sender, key, number } => alarms::set_alert(db, room, sender, key, number)?,
+            Change::AlertsDropped { room, sender } => alarms::drop_alerts(db, room, sender)?,
             Change::BackupRequested => self.count_backup_request()?,
             Change::JoinCodesCleared => db.write("DELETE FROM join_codes", [])?,
             Change::OrphanKeysDropped => {

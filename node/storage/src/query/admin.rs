@@ -43,6 +43,8 @@ pub struct ListedAccount {
     pub devices: u64,
     /// Names of the webhooks that the user has added.
     pub webhooks: Vec<String>,
+    /// Names of the alarm rooms of which the user is the only owner.
+    pub alarm_rooms: Vec<String>,
     /// How the account logs in.
     pub login: LoginStatus,
     /// When one of its boards was last heard, in milliseconds since 1970, or 0 for never; `None` if it has no board.
@@ -186,6 +188,7 @@ impl StateReader {
                     devices: u64_at(row, 9)?,
                     webhooks: self.find_all(webhooks, [sql(user)], |row| row.get(0))?,
                     login,
+                    alarm_rooms: crate::tables::alarms::solely_owned_rooms(&self.connection, user)?,
                     board_heard_ms,
                 })
             },

@@ -1,47 +1,19 @@
-//! Queries of alarms: the roll call, and whom an alarm is pushed to (docs/adr/0079).
+//! Queries of alarms: their open alerts, and whom they are pushed to (docs/adr/0079).
 
-use chat_state::alarm::{Alarm, AnswerCounts};
-use chat_state::features::blocks::Contact;
+use chat_state::alarm::Alarm;
 use chat_state::message::Message;
 use chat_state::state::{Lookup as _, Person};
-use wire::replication::command::AlarmRefusal;
 use wire::v2::alarm::{AlarmMode, AnswerRecord};
 use wire::v2::notify::NotifyLevel;
-use wire::v2::request::Notify;
+use wire::v2::request::{Notify, ReadRollCall};
 
 use super::rooms::Joined;
 use super::{QueryError, StateReader};
-use crate::tables::alarms::{self, roll_call_clauses};
-use crate::tables::rows::{self, Prepared as _, capped, person_at, sql, u64_at};
+use crate::tables::attendance;
+use crate::tables::rows::{self, Prepared as _, sql, u64_at};
 
-/// A part of the roll call of a room's latest alarm.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RollCallPage {
-    /// Number of the alarm's message.
-    pub number: u64,
-    /// The figures of all pages together.
-    pub counts: AnswerCounts,
-    /// People by ascending id.
-    pub entries: Vec<RollCallEntry>,
-    /// Whether there are further pages.
-    pub more: bool,
-}
-
-/// One person in a roll call.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RollCallEntry {
-    /// The person, without a status line.
-    pub person: Person,
-    /// The person's answer, if there is one.
-    pub answer: Option<AnswerRecord>,
-    /// Id of the moderator who has given the answer for the person; 0 for none.
-    pub answered_by: u64,
-    /// Whether one of the person's devices has a push subscription.
-    pub has_subscription: bool,
-    /// Whether the reader may learn that the person is offline. It is set only for a person without an answer, and
-    /// only while the alarm is open, because who is offline afterwards says nothing about the alarm.
-    pub shows_presence: bool,
-}
+/// People whom a push about calls for help names.
+const NAMED_CALLERS_MAX: usize = 3;
 
 /// A device that has a push subscription, and its user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,58 +33,44 @@ pub struct AlarmAnnouncement {
     pub room: String,
     /// The alarm.
     pub alarm: Alarm,
-    /// The message of a ringing alarm; `None` after the end.
+    /// The message of a ringing alarm; `None` after the end, or if it was deleted.
     pub message: Option<Message>,
     /// Who has raised a ringing alarm, or has ended it; `None` if no user has ended it.
     pub actor: Option<Person>,
 }
 
-impl StateReader {
-    /// Returns up to `count` people of a room's roll call whose ids are above `after`, for `user`.
-    ///
-    /// The inner error says why the user may not read it.
-    pub fn roll_call(
-        &self,
-        user: u64,
-        room: u64,
-        after: u64,
-        count: usize,
-    ) -> Result<Result<RollCallPage, AlarmRefusal>, QueryError> {
-        let Some(joined) = self.joined(user, room)? else { return Ok(Err(AlarmRefusal::NoAlarm)) };
-        let Some(alarm) = joined.room.alarms.visible_above(joined.own.floor) else {
-            return Ok(Err(AlarmRefusal::NoAlarm));
-        };
-        if !alarm.is_managed_by(user, joined.own.role) {
-            return Ok(Err(AlarmRefusal::NotInCharge));
-        }
+/// The content of a push about the calls for help in a roll call.
+#[derive(Debug)]
+pub struct HelpAnnouncement {
+    /// Id of the room.
+    pub conversation: u64,
+    /// Name of the room.
+    pub room: String,
+    /// The alarm.
+    pub alarm: Alarm,
+    /// Some of those who need help.
+    pub people: Vec<Person>,
+    /// Whether further people need help.
+    pub more: bool,
+}
 
-        let query = format!(
-            "SELECT id, users.name, nickname, 1, bot, coalesce(answer.value, 0),
-                coalesce((SELECT value FROM records WHERE owner = id AND name = '{by_table}' AND key = ?1), 0),
-                EXISTS (SELECT 1 FROM push_subscriptions WHERE push_subscriptions.user = id),
-                creator, picture, '' AS status
-             {clauses} AND user > ?4 ORDER BY user LIMIT ?5",
-            by_table = AnswerRecord::BY_TABLE,
-            clauses = roll_call_clauses(),
-        );
-        let params = (sql(room), sql(alarm.number), sql(alarm.id), capped(after), sql(count as u64 + 1));
-        let mut entries = self.connection.find_all(&query, params, |row| {
-            let answer = AnswerRecord::for_alarm(u64_at(row, 5)?, alarm.number);
-            Ok(RollCallEntry {
-                person: person_at(row, 0)?,
-                answer,
-                answered_by: if answer.is_some() { u64_at(row, 6)? } else { 0 },
-                has_subscription: row.get(7)?,
-                shows_presence: false,
-            })
-        })?;
-        let more = entries.len() > count;
-        entries.truncate(count);
-        for entry in entries.iter_mut().filter(|entry| entry.answer.is_none() && alarm.end.is_none()) {
-            entry.shows_presence = self.may_reach(entry.person.user, user, Contact::Presence)?;
-        }
-        let counts = alarms::answer_counts(&self.connection, room, &alarm)?;
-        Ok(Ok(RollCallPage { number: alarm.number, counts, entries, more }))
+impl StateReader {
+    /// Returns the messages of the newest `count` open alerts of a room that `user` can see, the newest first. Returns
+    /// `None` unless the user is a member.
+    pub fn alerts(&self, user: u64, room: u64, count: usize) -> Result<Option<Vec<Message>>, QueryError> {
+        let Some(joined) = self.joined(user, room)? else { return Ok(None) };
+        let query = "SELECT number FROM alarms INDEXED BY open_alarms WHERE room = ?1 AND is_open AND number > ?2
+                     ORDER BY number DESC LIMIT ?3";
+        let numbers = self.find_all(query, [room, joined.own.floor, count as u64].map(sql), |row| u64_at(row, 0))?;
+        let messages = numbers.into_iter().filter_map(|number| self.alarm_message(user, room, number).transpose());
+        messages.collect::<Result<_, _>>().map(Some)
+    }
+
+    /// The message of an alarm, unless it was deleted with its sender's account or after a report.
+    fn alarm_message(&self, user: u64, room: u64, number: u64) -> Result<Option<Message>, QueryError> {
+        let query = "SELECT 1 FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0";
+        let exists = self.find_one(query, [room, number].map(sql), |_| Ok(()))?.is_some();
+        exists.then(|| self.message(user, room, number)).transpose()
     }
 
     /// Returns the subscribed devices of a room's members. Paused subscriptions are included, because an alarm overrides do
@@ -127,7 +85,7 @@ impl StateReader {
     /// Returns what `user` is told at `now_ms` about the latest alarm of a room: that it is ringing, or that it has ended.
     ///
     /// Returns `None` if the user cannot see the alarm, is off duty, or has caused the news. While the alarm is open, it
-    /// also returns `None` once the user has answered or the alarm has stopped ringing.
+    /// also returns `None` if the user has answered or cannot answer, and once the alarm has stopped ringing.
     pub fn alarm_announcement(
         &self,
         user: u64,
@@ -137,24 +95,41 @@ impl StateReader {
         let Some(Joined { room, own, .. }) = self.joined(user, conversation)? else { return Ok(None) };
         let Some(alarm) = room.alarms.visible_above(own.floor) else { return Ok(None) };
         let actor = alarm.end.map_or(alarm.sender, |end| end.by);
-        if actor == user || self.is_off_duty(user, conversation, &alarm, now_ms)? {
+        let is_off_duty =
+            !room.alarms.incident.rings_everybody && self.has_muted(user, conversation, &alarm, now_ms)?;
+        if actor == user || is_off_duty {
             return Ok(None);
         }
 
         let mut message = None;
         if alarm.end.is_none() {
             let answer = AnswerRecord::for_alarm(self.record(user, AnswerRecord::TABLE, conversation)?, alarm.number);
-            if answer.is_some() || !alarm.is_ringing(now_ms) {
+            let is_listed = attendance::get(&self.connection, conversation, alarm.number, user)?.is_some();
+            if answer.is_some() || !is_listed || !alarm.is_ringing(now_ms) {
                 return Ok(None);
             }
-            message = Some(self.message(user, conversation, alarm.number)?);
+            message = self.alarm_message(user, conversation, alarm.number)?;
         }
         let actor = rows::person(&self.connection, actor)?;
         Ok(Some(AlarmAnnouncement { conversation, room: room.name, alarm, message, actor }))
     }
 
+    /// Returns who needs help in the latest roll call of a room. Returns `None` if `user` may not learn that, or if nobody
+    /// else does.
+    pub fn help_announcement(&self, user: u64, conversation: u64) -> Result<Option<HelpAnnouncement>, QueryError> {
+        let Some(Joined { room, .. }) = self.joined(user, conversation)? else { return Ok(None) };
+        let wanted = ReadRollCall { conversation, needs_help: true, ..ReadRollCall::default() };
+        let (Some(alarm), Ok(page)) = (room.alarms.latest, self.roll_call(user, &wanted, NAMED_CALLERS_MAX)?) else {
+            return Ok(None);
+        };
+        let others = page.entries.into_iter().map(|entry| entry.person).filter(|person| person.user != user);
+        let people = Vec::from_iter(others);
+        let more = page.more;
+        Ok((!people.is_empty()).then_some(HelpAnnouncement { conversation, room: room.name, alarm, people, more }))
+    }
+
     /// Whether `user` has muted a room whose alarm needs only one answer.
-    fn is_off_duty(&self, user: u64, room: u64, alarm: &Alarm, now_ms: u64) -> Result<bool, QueryError> {
+    fn has_muted(&self, user: u64, room: u64, alarm: &Alarm, now_ms: u64) -> Result<bool, QueryError> {
         let choice = Notify::from_record(room, self.record(user, Notify::TABLE, room)?);
         Ok(alarm.settings.mode == AlarmMode::FirstAnswer && choice.level(now_ms) == NotifyLevel::Nothing)
     }

@@ -182,8 +182,6 @@ impl StateReader {
         // The floor of a joined room also hides expired messages, which are deleted only some seconds after they expire.
         let joined = self.joined(user, conversation)?;
         let floor = joined.as_ref().map_or(subscriber.floor, |joined| joined.own.floor);
-        // An alarm has pushes of its own.
-        let alarm_number = joined.and_then(|joined| joined.room.alarms.latest).map(|alarm| alarm.number);
 
         let mentioning = mentions
             .iter()
@@ -197,7 +195,11 @@ impl StateReader {
             .map(|number| Candidate { number, is_mention: false });
 
         for Candidate { number, is_mention } in mentioning.chain(unread) {
-            if number <= floor || Some(number) == alarm_number || !level.admits(is_mention) {
+            if number <= floor || !level.admits(is_mention) {
+                continue;
+            }
+            // An alarm has pushes of its own.
+            if crate::tables::alarms::alarm(&self.connection, conversation, number)?.is_some() {
                 continue;
             }
             let Some(sender) = self.notifying_sender(user, conversation, number)? else { continue };

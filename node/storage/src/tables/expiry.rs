@@ -3,23 +3,26 @@
 use chat_state::time::Cutoff;
 use rusqlite::{Connection, params};
 
+use super::alarms;
 use super::rows::{Prepared as _, capped, sql, u64_at};
 use super::usage::{CHARGE, charge_at};
 
 /// See [`chat_state::state::Rows::expired_upto`].
 ///
 /// Times need not rise with numbers, after an import or a clock that was set back. The first younger message ends the
-/// range, so a floor never hides a message that has not expired. A message from the future does not end it.
+/// range, so a floor never hides a message that has not expired. A message from the future does not end it. An open alarm
+/// does, because nobody could see or answer it below the floor.
 pub(crate) fn expired_upto(
     connection: &Connection,
     conversation: u64,
     Cutoff { before_ms, future_ms }: Cutoff,
     count_max: u32,
 ) -> rusqlite::Result<Option<u64>> {
+    let open_alarm = alarms::oldest_open(connection, conversation)?.unwrap_or(u64::MAX);
     let mut oldest_first = connection.prepare_cached(
-        "SELECT number, time_ms FROM messages WHERE conversation = ?1 AND deleted = 0 ORDER BY number",
+        "SELECT number, time_ms FROM messages WHERE conversation = ?1 AND deleted = 0 AND number < ?2 ORDER BY number",
     )?;
-    let mut rows = oldest_first.query([sql(conversation)])?;
+    let mut rows = oldest_first.query([sql(conversation), capped(open_alarm)])?;
     let count_max_rows = count_max as usize;
     // The numbers of the first rows: as many as fit into a batch, and the one after them.
     let mut numbers = Vec::new();
@@ -42,7 +45,7 @@ pub(crate) fn expired_upto(
     }
     let (batch, kept) = numbers.split_at(expired.min(count_max_rows));
     let last_expired = batch.last().copied();
-    let first_kept = kept.first().copied().unwrap_or(u64::MAX);
+    let first_kept = kept.first().copied().unwrap_or(open_alarm);
     let tombstones = connection.find_all(
         "SELECT number FROM messages WHERE conversation = ?1 AND deleted = 1 AND number < ?2 AND time_ms < ?3
          ORDER BY changed LIMIT ?4",

@@ -2,6 +2,7 @@
 
 pub(super) mod admin;
 pub(crate) mod alarms;
+pub(crate) mod attendance;
 pub(super) mod details;
 pub(super) mod device_rows;
 pub(super) mod expiry;

@@ -1,12 +1,11 @@
 //! The tables `rooms` and `room_members`.
 
-use chat_state::alarm::Alarms;
 use chat_state::room::{Membership, Retention, Room, RoomState};
-use rusqlite::types::ValueRef;
 use rusqlite::{Connection, Row, params};
 use wire::v2::room::Role;
 
-use super::rows::{Prepared as _, postcard_at, sql, u64_at};
+use super::alarms::alarms_at;
+use super::rows::{Prepared as _, sql, u64_at};
 
 /// Columns that [`room_at`] reads.
 pub(crate) const ROOM: &str =
@@ -46,10 +45,6 @@ pub(crate) fn room_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Room> {
         picture: u64_at(row, at + 11)?,
         alarms: alarms_at(row, at + 12)?,
     })
-}
-
-fn alarms_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Alarms> {
-    if row.get_ref(at)? == ValueRef::Null { Ok(Alarms::default()) } else { postcard_at(row, at) }
 }
 
 pub(crate) fn role_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Role> {
@@ -98,6 +93,19 @@ pub(crate) fn successor(connection: &Connection, room: u64, of: u64) -> rusqlite
              ORDER BY (SELECT 2 * bot + suspended FROM users WHERE users.id = user), role DESC, joined LIMIT 1"
         ),
         [sql(room), sql(of)],
+        |row| Ok((u64_at(row, 0)?, membership_at(row, 1)?)),
+    )
+}
+
+/// See [`chat_state::state::Rows::alarm_room_successor`].
+pub(crate) fn alarm_room_successor(connection: &Connection, room: u64) -> rusqlite::Result<Option<(u64, Membership)>> {
+    connection.find_one(
+        &format!(
+            "SELECT user, {MEMBERSHIP} FROM room_members JOIN rooms ON rooms.id = room JOIN users ON users.id = user
+             WHERE room = ?1 AND role >= 3 AND NOT bot AND (role >= 4 OR admin)
+             ORDER BY suspended, role DESC, joined LIMIT 1"
+        ),
+        [sql(room)],
         |row| Ok((u64_at(row, 0)?, membership_at(row, 1)?)),
     )
 }

@@ -71,7 +71,7 @@ impl School {
 
     /// Ann's answer, as the server has it.
     fn answer_of_ann(&mut self) -> Option<AlarmAnswer> {
-        let Answer::RollCall(list) = self.bob.ask_retrying(&Command::roll_call(self.room, 0)) else { panic!() };
+        let Answer::RollCall(list) = self.bob.ask_retrying(&Command::roll_call(self.room, 0, 0)) else { panic!() };
         AlarmAnswer::from_number(list.people.iter().find(|entry| entry.person.username == "ann").unwrap().answer)
     }
 }

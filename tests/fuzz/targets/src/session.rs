@@ -80,7 +80,7 @@ fn server(codec: Codec, secure: bool, choices: u8, stream: &[u8]) {
             && let Some((id, name)) = open.pop()
         {
             if choices.next() < 12 && ["login", "signup", "resume"].contains(&name) {
-                server.logged_in(Identity { user: 1, device: 2, read_only: choices.next() < 4 });
+                server.logged_in(Identity { user: 1, device: 2, read_only: choices.next() < 4, is_board: false });
             }
             server.handle_answered(id);
             if name == "logout" {

@@ -61,7 +61,8 @@ impl Site {
     /// Raises an alarm as `root`, and waits until the node gives up waiting for a majority.
     fn raise_in_vain(&mut self) {
         let root = &mut self.school.root;
-        let alarm = RaiseAlarm { conversation: self.school.room, text: "Fire", drill: false, seq: root.take_seq() };
+        let alarm =
+            RaiseAlarm { conversation: self.school.room, text: "Fire", drill: false, key: "", seq: root.take_seq() };
         let check = |reply: Reply<'_>| match reply {
             Reply::Error(error) if matches!(error.code, Code::Unavailable | Code::Undecided) => Ok(()),
             other => anyhow::bail!("{other:?}"),

@@ -62,7 +62,7 @@ fn look_around(client: &mut Client<Recorder>, conversation: u64) {
         Request::Rooms(Rooms::default()),
         Request::History(History { conversation, ..History::default() }),
         Request::Search(Search { pattern: TEXT, ..Search::default() }),
-        Request::RollCall(ReadRollCall { conversation, after: 0 }),
+        Request::RollCall(ReadRollCall { conversation, ..ReadRollCall::default() }),
     ];
     for request in requests {
         client.ask(request, |_| Ok(())).unwrap();

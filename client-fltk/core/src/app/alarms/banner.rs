@@ -1,14 +1,13 @@
 //! The banners of alarms, which a view draws at the top of every screen.
 
-use std::cmp::Reverse;
-
-use wire::v2::alarm::without_prefix;
-
-use super::state::{Alarms, AttemptKind, Failed, Input, Seen, is_off_duty};
+use super::help::Help;
+use super::ringing::is_off_duty;
+use super::state::{Alarms, AttemptKind, Failed, Input, Seen};
 use crate::app::base::{Destination, Screen};
 use crate::app::context::Context;
 use crate::app::describe::alarms;
 use crate::app::strings;
+use crate::icon::Icon;
 use crate::limits::ALARM_WARNING_MS;
 use crate::model::Text;
 use crate::model::alarm::{Alarm, AlarmAnswer, AlarmMode, OwnAnswer, UnsentAlarm};
@@ -26,8 +25,12 @@ pub struct AlarmBanner {
     pub heading: String,
     /// The main text, which may have several lines or be empty. A screen reader announces it with the heading.
     pub text: Text,
-    /// The sender and the age. It changes every minute, so a screen reader does not announce it.
+    /// The sender, the age, and for those in charge how many have answered. It keeps changing, so a screen reader does not
+    /// announce it.
     pub detail: String,
+    /// For those in charge, who needs help; otherwise empty. It has the colours of [`Tone::Warning`], and a screen reader
+    /// announces each change.
+    pub help: String,
     /// What has become of the user's answer or alarm, which may be empty. A screen reader announces each change.
     pub status: String,
     /// The large buttons that answer the alarm.
@@ -58,8 +61,22 @@ pub enum Tone {
     Drill,
     /// Amber, for an alarm that has not reached anybody.
     Warning,
+    /// Grey, for an alarm that somebody has taken on. Its cause is not fixed yet.
+    Taken,
     /// Green, for an alarm that has ended.
     Ended,
+}
+
+impl Tone {
+    /// The icon before the heading.
+    pub fn icon(self) -> Icon {
+        match self {
+            Self::Alarm | Self::Warning => Icon::Warning,
+            Self::Drill => Icon::Bell,
+            Self::Taken => Icon::Person,
+            Self::Ended => Icon::Check,
+        }
+    }
 }
 
 /// A button that answers an alarm with one tap.
@@ -69,6 +86,10 @@ pub struct AnswerButton {
     pub label: &'static str,
     /// Whether it is the user's current answer.
     pub is_chosen: bool,
+    /// Whether it calls for help. It then has the colours of [`Tone::Warning`], so that it is never taken for the other.
+    pub is_call_for_help: bool,
+    /// The icon before its text. That of the chosen answer says whether the answer has arrived.
+    pub icon: Option<Icon>,
     /// False for a moment after the banner has appeared, in which a press is ignored.
     pub is_enabled: bool,
     /// What a press sends.
@@ -106,6 +127,7 @@ impl AlarmBanner {
             heading,
             text: Text::default(),
             detail: String::new(),
+            help: String::new(),
             status: String::new(),
             answers: Vec::new(),
             links: Vec::new(),
@@ -114,8 +136,7 @@ impl AlarmBanner {
 }
 
 impl Alarms {
-    /// The banners from top to bottom: the user's own unsent alarms, open alarms, and ended ones. An answer never changes
-    /// the order, so a double tap cannot answer two alarms.
+    /// The banners from top to bottom: the user's own unsent alarms, open alarms, and ended ones.
     ///
     /// `open` is the open conversation. Somebody who is off duty sees an alarm only there, unless it silences their
     /// device.
@@ -123,21 +144,16 @@ impl Alarms {
         let mut banners = Vec::from_iter(cx.model.unsent_alarms().map(|unsent| unsent_banner(unsent, cx)));
         banners.extend(self.failures.values().map(|failed| failure_banner(failed, cx)));
 
-        let mut shown = Vec::new();
-        for (&room, seen) in &self.seen {
-            let Some(alarm) = cx.model.alarm(room) else { continue };
-            if open == Some(room) || !is_off_duty(room, &alarm, cx) || (alarm.silent && alarm.is_open()) {
-                shown.push((room, alarm, seen));
-            }
-        }
-        shown.sort_by_key(|(_, alarm, _)| (!alarm.is_open(), alarm.drill, Reverse(alarm.time_ms)));
-        for (room, alarm, seen) in shown {
+        for room in self.order.iter().copied() {
+            let Some((alarm, seen)) = cx.model.alarm(room).zip(self.seen.get(&room)) else { continue };
             let is_in_view = open == Some(room);
-            banners.push(if alarm.is_open() {
-                open_banner(room, &alarm, seen, is_in_view, cx)
-            } else {
-                end_banner(room, &alarm, cx)
-            });
+            if alarm.is_open() {
+                if is_in_view || alarm.silent || !is_off_duty(room, &alarm, cx) {
+                    banners.push(open_banner(room, &alarm, seen, is_in_view, cx));
+                }
+            } else if is_in_view || alarm.by == cx.model.me() || !is_off_duty(room, &alarm, cx) {
+                banners.extend(end_banner(room, &alarm, seen, cx));
+            }
         }
         banners
     }
@@ -148,11 +164,17 @@ fn open_banner(room: u64, alarm: &Alarm, seen: &Seen, is_in_view: bool, cx: Cont
     let number = alarm.number;
     let mode = AlarmMode::from_number(alarm.mode);
     let own = model.own_answer(room, number);
-    let answers = mode.map_or(&[][..], AlarmMode::answers).iter().map(|&answer| AnswerButton {
-        label: alarms::answer_label(answer),
-        is_chosen: own.is_some_and(|own| own.answer == answer),
-        is_enabled: seen.takes_answers(cx.now_ms),
-        input: Input::Answer { room, number, answer },
+    let possible = mode.filter(|_| !model.is_latecomer(room, alarm)).map_or(&[][..], AlarmMode::answers);
+    let answers = possible.iter().map(|&answer| {
+        let chosen = own.filter(|own| own.answer == answer);
+        AnswerButton {
+            label: alarms::answer_label(answer),
+            is_chosen: chosen.is_some(),
+            is_call_for_help: answer == AlarmAnswer::NeedsHelp,
+            icon: chosen.map(answer_icon),
+            is_enabled: seen.takes_answers(cx.now_ms),
+            input: Input::Answer { room, number, answer },
+        }
     });
 
     let mut links = Vec::new();
@@ -169,16 +191,41 @@ fn open_banner(room: u64, alarm: &Alarm, seen: &Seen, is_in_view: bool, cx: Cont
         links.push(BannerLink::Go(strings::OPEN_ROOM.tr(), Box::new(Destination::Conversation(room))));
     }
 
+    let status = match own {
+        Some(own) => answer_status(own, seen, cx),
+        None if model.is_latecomer(room, alarm) => strings::JOINED_AFTER_ALARM.to_string(),
+        None if model.still_needs_help(room, alarm) => strings::STILL_NEEDS_HELP.to_string(),
+        None if alarm.everybody => strings::NOBODY_ON_DUTY.to_string(),
+        None => String::new(),
+    };
+    let origin = if alarm.earlier == 0 { model.name(alarm.sender) } else { strings::alert_count(alarm.earlier + 1) };
+    let figures = seen.help.as_ref().and_then(|help| help.figures(alarm));
+    let answered = figures.map_or_default(|figures| strings::answered_count(figures.count, figures.total));
     let tone = if alarm.drill { Tone::Drill } else { Tone::Alarm };
     let heading = alarms::heading(&model.title(room), alarm.drill, alarm.silent);
     AlarmBanner {
-        text: seen.text.as_ref().map_or("", |text| without_prefix(text, alarm.drill)).into(),
-        detail: strings::dotted([&*model.name(alarm.sender), &age(alarm.time_ms, cx)]),
-        status: own.map(|own| answer_status(own, seen, cx)).unwrap_or_default(),
+        text: seen.alerts.text(alarm, model).into(),
+        detail: strings::dotted([&*origin, &age(alarm.time_ms, cx), &answered]),
+        help: help_line(seen),
+        status,
         answers: answers.collect(),
         links,
         ..AlarmBanner::new(BannerId::Open(room, number), tone, heading)
     }
+}
+
+/// A tick would tell somebody who needs help that all is well, and anybody that an unsent answer has arrived.
+fn answer_icon(own: OwnAnswer) -> Icon {
+    match own.answer {
+        _ if !own.is_stored => Icon::Clock,
+        AlarmAnswer::NeedsHelp => Icon::Warning,
+        AlarmAnswer::Safe | AlarmAnswer::OnIt => Icon::Check,
+    }
+}
+
+fn help_line(seen: &Seen) -> String {
+    let callers = seen.help.as_ref().and_then(Help::callers);
+    callers.map_or_default(|(count, names)| format!("{}: {names}", strings::needs_help_count(count)))
 }
 
 fn answer_status(own: OwnAnswer, seen: &Seen, cx: Context<'_>) -> String {
@@ -195,20 +242,38 @@ fn answer_status(own: OwnAnswer, seen: &Seen, cx: Context<'_>) -> String {
     }
 }
 
-fn end_banner(room: u64, alarm: &Alarm, cx: Context<'_>) -> AlarmBanner {
-    let title = cx.model.title(room);
-    let heading = if alarm.drill { strings::drill_ended_in(&title) } else { strings::alarm_ended_in(&title) };
-    let status = match alarm.by {
-        0 => String::new(),
-        user if alarm.answered => strings::is_on_it(&cx.model.name(user)),
-        user => strings::ended_by(&cx.model.name(user)),
-    };
-    AlarmBanner {
-        detail: age(alarm.ended_ms, cx),
-        status,
-        links: vec![BannerLink::Dismiss(Input::DismissEnd(room))],
-        ..AlarmBanner::new(BannerId::Ended(room, alarm.number), Tone::Ended, heading)
+/// The banner of an alarm that is no longer open; `None` if the user has ended it, and has nothing more to learn.
+fn end_banner(room: u64, alarm: &Alarm, seen: &Seen, cx: Context<'_>) -> Option<AlarmBanner> {
+    let model = cx.model;
+    let title = model.title(room);
+    let id = BannerId::Ended(room, alarm.number);
+    let is_own = alarm.by == model.me();
+    let dismiss = BannerLink::Dismiss(Input::DismissEnd(room));
+    if alarm.answered {
+        let heading =
+            if is_own { strings::ANSWERED_ON_IT.to_string() } else { strings::is_on_it(&model.name(alarm.by)) };
+        return Some(AlarmBanner {
+            text: seen.alerts.text(alarm, model).into(),
+            detail: strings::dotted([&*alarms::heading(&title, alarm.drill, false), &age(alarm.ended_ms, cx)]),
+            links: vec![dismiss],
+            ..AlarmBanner::new(id, Tone::Taken, heading)
+        });
     }
+
+    let help = help_line(seen);
+    let links = match (help.is_empty(), is_own) {
+        (true, true) => return None,
+        (true, false) => vec![dismiss],
+        (false, _) => vec![BannerLink::to_screen(strings::ROLL_CALL.tr(), Screen::RollCall(room)), dismiss],
+    };
+    let heading = if alarm.drill { strings::drill_ended_in(&title) } else { strings::alarm_ended_in(&title) };
+    Some(AlarmBanner {
+        detail: age(alarm.ended_ms, cx),
+        help,
+        status: if alarm.by == 0 || is_own { String::new() } else { strings::ended_by(&model.name(alarm.by)) },
+        links,
+        ..AlarmBanner::new(id, Tone::Ended, heading)
+    })
 }
 
 fn unsent_banner(UnsentAlarm { room, is_drill, created_ms }: UnsentAlarm, cx: Context<'_>) -> AlarmBanner {

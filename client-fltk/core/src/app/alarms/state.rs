@@ -1,32 +1,26 @@
-//! The state of the alarms part, and when an alarm rings.
+//! The state of the alarms part: which alarms have a banner, and which writes have failed.
 
 use std::collections::BTreeMap;
 
 use wire::v2::Request;
-use wire::v2::alarm::without_prefix;
-use wire::v2::notify::NotifyLevel;
 
-use crate::app::base::{AlarmNotification, CONFIRM_DELAY_MS, Cmd, NewAlarm, Output, Reply, Requests};
+use super::alerts::Alerts;
+use super::help::Help;
+use super::ringing::Ringing;
+use crate::app::base::{CONFIRM_DELAY_MS, NewAlarm, Output, Reply, Requests};
 use crate::app::context::Context;
-use crate::app::describe::{alarms, messages, notifications};
 use crate::app::strings;
-use crate::command::{Answer, Command};
-use crate::format::Formatted;
+use crate::command::Command;
 use crate::limits::ALARM_WARNING_MS;
 use crate::model::alarm::{Alarm, AlarmAnswer, AlarmMode};
-use crate::model::{Delta, Message, Model, Text, WriteState};
-
-/// Milliseconds between two notifications of an alarm that is ringing.
-pub const NOTIFICATION_REPEAT_MS: u64 = 10_000;
+use crate::model::{Delta, Model, WriteState};
 
 /// Milliseconds between two refreshes of the banners, which show their age.
 const REFRESH_MS: u64 = 15_000;
 
-/// Longest text of a banner, in bytes. A bot's alarm may be as long as any message, and the room has all of it.
-const TEXT_BYTES_MAX: usize = 600;
-
-/// Most lines of a banner's text, so that a few bytes cannot fill the screen.
-const TEXT_LINES_MAX: usize = 4;
+/// Milliseconds after the end of an alarm in which a window that starts still shows it. Somebody who hides may have closed
+/// the app.
+const END_SHOWN_MS: u64 = 60 * 60 * 1000;
 
 /// A press in a banner. It names its alarm, so it cannot hit one that has replaced it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,27 +42,31 @@ pub enum Input {
 
 #[derive(Debug, Default)]
 pub(in crate::app) struct Alarms {
-    /// For each room id, the latest alarm that this window has seen open. It stays after its end, until it is dismissed.
+    /// For each room id, the latest alarm while it has a banner. That stays after its end, until it is dismissed.
     pub(super) seen: BTreeMap<u64, Seen>,
+    /// The keys of `seen`, in the order of their banners.
+    pub(super) order: Vec<u64>,
     /// The user's alarms and calls for help that were refused or given up, by room id.
     pub(super) failures: BTreeMap<u64, Failed>,
+    /// For each room id, the number of the alarm whose end was dismissed here. The model learns that a moment later, and
+    /// never if storage fails.
+    dismissed: BTreeMap<u64, u64>,
     raises: Requests<Attempt>,
-    /// Requests for the message of an alarm, each with the id of its room.
-    text_requests: Requests<u64>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Seen {
-    pub(super) number: u64,
-    /// When its banner appeared, in Unix milliseconds.
+    number: u64,
+    /// When its banner appeared or last moved, in Unix milliseconds.
     shown_ms: u64,
-    /// Its text. A busy room drops the message from memory, so it is kept here. `None` until it has arrived.
-    pub(super) text: Option<Text>,
-    has_asked_for_text: bool,
-    /// When its notification was last shown, in Unix milliseconds; `None` while it has none.
-    notified_ms: Option<u64>,
+    /// Whether the user has answered it, which puts its banner below those of other alarms.
+    is_answered: bool,
     /// Since when the user's answer has been waiting in the outbox, in Unix milliseconds.
     pub(super) answer_pending_ms: Option<u64>,
+    pub(super) alerts: Alerts,
+    /// `None` unless the user is in charge of a roll call.
+    pub(super) help: Option<Help>,
+    ringing: Ringing,
 }
 
 /// A write of the user whose failure gets a banner.
@@ -122,15 +120,23 @@ pub(super) struct Failed {
 }
 
 impl Seen {
-    fn new(number: u64, now_ms: u64) -> Self {
-        Self {
-            number,
-            shown_ms: now_ms,
-            text: None,
-            has_asked_for_text: false,
-            notified_ms: None,
-            answer_pending_ms: None,
+    /// Follows the room's latest alarm.
+    fn poll(&mut self, room: u64, alarm: &Alarm, is_roll_call_in_view: bool, cx: Context<'_>, out: &mut Output) {
+        if std::mem::replace(&mut self.number, alarm.number) != alarm.number {
+            self.shown_ms = cx.now_ms;
         }
+        let own = cx.model.own_answer(room, alarm.number);
+        self.is_answered = own.is_some();
+        let is_pending = own.is_some_and(|own| !own.is_stored);
+        self.answer_pending_ms = is_pending.then(|| self.answer_pending_ms.unwrap_or(cx.now_ms));
+        self.alerts.poll(room, alarm, cx.model, out);
+
+        if alarm.mode == AlarmMode::RollCall.number() && cx.model.may_manage_alarm(room) {
+            self.help.get_or_insert_default().poll(room, alarm, is_roll_call_in_view, cx, out);
+        } else {
+            self.help = None;
+        }
+        self.ringing.poll((room, alarm), &self.alerts, self.help.as_mut(), cx, out);
     }
 
     /// Whether the banner has been shown for long enough. A tap that was aimed at whatever it has pushed aside must not
@@ -153,8 +159,9 @@ impl Alarms {
                 }
             }
             Input::DismissEnd(room) => {
-                if cx.model.alarm(room).is_none_or(|alarm| !alarm.is_open()) {
-                    self.seen.remove(&room);
+                if let Some(Alarm { number, .. }) = cx.model.alarm(room).filter(|alarm| !alarm.is_open()) {
+                    self.dismissed.insert(room, number);
+                    out.send_quietly(Command::DismissAlarmEnd { room, number });
                 }
             }
             Input::DismissFailure(room) => _ = self.failures.remove(&room),
@@ -191,56 +198,73 @@ impl Alarms {
         }
     }
 
-    pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply) {
+    pub(in crate::app) fn handle_reply(&mut self, reply: &mut Reply, me: u64) {
         if let Some((attempt, Err(failure))) = self.raises.claim(reply) {
             self.failures.insert(attempt.room, Failed { attempt, reason: strings::failure(&failure) });
         }
-        if let Some((room, Ok(Answer::Messages { messages, .. }))) = self.text_requests.claim(reply)
-            && let Some(seen) = self.seen.get_mut(&room)
-            && let Some(message) = messages.iter().find(|message| message.number == seen.number)
-        {
-            seen.text = Some(text_of(message));
+        for seen in self.seen.values_mut() {
+            seen.alerts.handle_reply(reply);
+            if let Some(help) = &mut seen.help {
+                help.handle_reply(reply, me);
+            }
         }
     }
 
-    /// Asks again for the texts that could not be fetched without a connection.
+    /// Asks again for what could not be fetched without a connection.
     pub(in crate::app) fn handle_connected(&mut self) {
         for seen in self.seen.values_mut() {
-            seen.has_asked_for_text = false;
+            seen.alerts.handle_connected();
+            if let Some(help) = &mut seen.help {
+                help.handle_connected();
+            }
         }
     }
 
     /// Follows the alarms in the model, and shows and withdraws their notifications. It runs at the end of every input.
-    pub(in crate::app) fn poll(&mut self, cx: Context<'_>, out: &mut Output) {
-        self.forget_outdated(cx.model, out);
-        for (room, alarm) in cx.model.open_alarms() {
-            let seen = self.seen.entry(room).or_insert_with(|| Seen::new(alarm.number, cx.now_ms));
-            if let Some(message) = messages::find(cx.model, room, alarm.number) {
-                seen.text = Some(text_of(message));
-            } else if seen.text.is_none() && !seen.has_asked_for_text {
-                seen.has_asked_for_text = true;
-                self.text_requests.add(Command::message(room, alarm.number), room, out);
+    ///
+    /// `roll_call_in_view` is the room whose roll call the user is looking at.
+    pub(in crate::app) fn poll(&mut self, roll_call_in_view: Option<u64>, cx: Context<'_>, out: &mut Output) {
+        let shown = BTreeMap::from_iter(cx.model.alarms().filter(|(room, alarm)| self.has_banner(*room, alarm, cx)));
+        for (room, mut seen) in self.seen.extract_if(.., |room, _| !shown.contains_key(room)) {
+            seen.ringing.withdraw(room, out);
+        }
+        for (&room, alarm) in &shown {
+            let seen = self.seen.entry(room).or_default();
+            // An alarm that does not continue the previous one must not show its calls for help.
+            if seen.number < alarm.oldest_alert() {
+                seen.help = None;
             }
-            let is_pending = cx.model.own_answer(room, alarm.number).is_some_and(|own| !own.is_stored);
-            seen.answer_pending_ms = is_pending.then(|| seen.answer_pending_ms.unwrap_or(cx.now_ms));
+            seen.poll(room, alarm, roll_call_in_view == Some(room), cx, out);
         }
-        for (&room, seen) in &mut self.seen {
-            seen.update_notification(room, cx, out);
+        self.failures.retain(|_, failed| !failed.attempt.is_superseded(cx.model));
+
+        // A banner that has moved up is now under the finger that has answered another.
+        let order = self.sorted_rooms(cx.model);
+        for (place, &room) in order.iter().enumerate() {
+            if self.order.iter().skip(place + 1).any(|&was_lower| was_lower == room) {
+                self.seen.entry(room).or_default().shown_ms = cx.now_ms;
+            }
         }
+        self.order = order;
     }
 
-    /// Drops the alarms that were replaced, that the user can no longer see or has ended, and failures that turn out to be
-    /// none.
-    fn forget_outdated(&mut self, model: &Model, out: &mut Output) {
-        let is_outdated = |&room: &u64, seen: &mut Seen| {
-            model.alarm(room).is_none_or(|alarm| alarm.number != seen.number || alarm.by == model.me())
-        };
-        for (room, seen) in self.seen.extract_if(.., is_outdated) {
-            if seen.notified_ms.is_some() {
-                out.push(Cmd::WithdrawAlarm(room));
-            }
-        }
-        self.failures.retain(|_, failed| !failed.attempt.is_superseded(model));
+    fn has_banner(&self, room: u64, alarm: &Alarm, cx: Context<'_>) -> bool {
+        let is_dismissed = self.dismissed.get(&room) == Some(&alarm.number) || cx.model.has_dismissed_end(room, alarm);
+        let has_just_ended = cx.model.cluster_time_ms(cx.now_ms).abs_diff(alarm.ended_ms) < END_SHOWN_MS;
+        alarm.is_open() || (!is_dismissed && (has_just_ended || self.seen.contains_key(&room)))
+    }
+
+    /// The new value of `order`. The buttons that the user still has to press come first, because a small screen shows only
+    /// one banner whole.
+    fn sorted_rooms(&self, model: &Model) -> Vec<u64> {
+        let mut rooms = Vec::from_iter(self.seen.keys().copied());
+        rooms.sort_by_key(|room| {
+            let seen = &self.seen[room];
+            let alarm = model.alarm(*room).unwrap_or_default();
+            let has_callers = seen.help.as_ref().is_some_and(Help::has_unseen_call);
+            (!alarm.is_open(), seen.is_answered && !has_callers, alarm.drill, std::cmp::Reverse(alarm.time_ms))
+        });
+        rooms
     }
 
     /// When a banner changes or a notification is due, in Unix milliseconds.
@@ -248,80 +272,24 @@ impl Alarms {
         let mut deadlines = Vec::from_iter(cx.model.unsent_alarms().map(|unsent| unsent.created_ms + ALARM_WARNING_MS));
         for seen in self.seen.values() {
             deadlines.extend([seen.shown_ms + CONFIRM_DELAY_MS, cx.now_ms + REFRESH_MS]);
-            deadlines.extend(seen.notified_ms.map(|time_ms| time_ms + NOTIFICATION_REPEAT_MS));
+            deadlines.extend(seen.ringing.deadlines());
+            deadlines.extend(seen.help.as_ref().and_then(Help::poll_timeout));
             deadlines.extend(seen.answer_pending_ms.map(|time_ms| time_ms + ALARM_WARNING_MS));
         }
         deadlines.into_iter().filter(|&time_ms| time_ms > cx.now_ms).min()
     }
 
     /// Whether an alarm is ringing that may make a sound.
-    pub(in crate::app) fn is_sounding(&self, model: &Model) -> bool {
-        let ringing = self.seen.iter().filter(|(_, seen)| seen.notified_ms.is_some());
-        ringing.filter_map(|(&room, _)| model.alarm(room)).any(|alarm| !model.is_silenced(&alarm))
+    pub(in crate::app) fn is_sounding(&self, cx: Context<'_>) -> bool {
+        self.seen
+            .iter()
+            .any(|(&room, seen)| cx.model.alarm(room).is_some_and(|alarm| seen.ringing.is_sounding(&alarm, cx)))
     }
 
     /// Withdraws all notifications, because the login has ended.
     pub(in crate::app) fn close(self, out: &mut Output) {
-        for (room, seen) in self.seen {
-            if seen.notified_ms.is_some() {
-                out.push(Cmd::WithdrawAlarm(room));
-            }
+        for (room, mut seen) in self.seen {
+            seen.ringing.withdraw(room, out);
         }
     }
-}
-
-impl Seen {
-    fn update_notification(&mut self, room: u64, cx: Context<'_>, out: &mut Output) {
-        let Some(alarm) = cx.model.alarm(room).filter(|alarm| rings_for_user(room, alarm, cx)) else {
-            if self.notified_ms.take().is_some() {
-                out.push(Cmd::WithdrawAlarm(room));
-            }
-            return;
-        };
-        if self.notified_ms.is_some_and(|time_ms| cx.now_ms.abs_diff(time_ms) < NOTIFICATION_REPEAT_MS) {
-            return;
-        }
-        let body = match &self.text {
-            Some(text) if !cx.device.notifications.hides_text => {
-                let text = strings::one_line(without_prefix(text, alarm.drill));
-                messages::preview(cx.model, room, alarm.sender, text)
-            }
-            Some(_) | None => strings::OPEN_TO_ANSWER.to_string(),
-        };
-        out.push(Cmd::NotifyAlarm(AlarmNotification {
-            room,
-            number: alarm.number,
-            title: alarms::heading(&cx.model.title(room), alarm.drill, alarm.silent),
-            body: body.into(),
-            has_sound: !cx.model.is_silenced(&alarm),
-            is_repeat: self.notified_ms.replace(cx.now_ms).is_some(),
-        }));
-    }
-}
-
-/// Whether an alarm notifies the user now. Quiet hours, do not disturb and blocks play no part in that.
-fn rings_for_user(room: u64, alarm: &Alarm, cx: Context<'_>) -> bool {
-    let model = cx.model;
-    // What a device has stored from before it went offline may have ended long ago.
-    model.synced
-        && alarm.is_ringing(model.cluster_time_ms(cx.now_ms))
-        && alarm.sender != model.me()
-        && model.own_answer(room, alarm.number).is_none()
-        && !is_off_duty(room, alarm, cx)
-}
-
-/// Whether the user has muted a room whose alarm needs only one answer.
-pub(super) fn is_off_duty(room: u64, alarm: &Alarm, cx: Context<'_>) -> bool {
-    alarm.mode == AlarmMode::FirstAnswer.number()
-        && notifications::level(cx.model, room, cx.now_ms) == NotifyLevel::Nothing
-}
-
-/// The beginning of a message, without markup.
-fn text_of(message: &Message) -> Text {
-    let beginning = &message.text[..message.text.floor_char_boundary(TEXT_BYTES_MAX)];
-    let plain = Formatted::parse(beginning).to_plain_text();
-    let mut lines = plain.lines().filter(|line| !line.trim().is_empty());
-    let shown = Vec::from_iter(lines.by_ref().take(TEXT_LINES_MAX)).join("\n");
-    let is_cut = lines.next().is_some() || beginning.len() < message.text.len();
-    (shown + if is_cut { "…" } else { "" }).into()
 }

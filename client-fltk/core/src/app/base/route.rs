@@ -132,6 +132,8 @@ pub enum Screen {
     StartDrill,
     /// Who has answered the latest alarm in the room with this id.
     RollCall(u64),
+    /// The alarms of the room with this id, each with its roll call.
+    PastAlarms(u64),
     /// Question whether to end an alarm.
     EndAlarm {
         /// Id of the room.

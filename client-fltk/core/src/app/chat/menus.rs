@@ -55,10 +55,15 @@ impl OpenChat<'_> {
         let mut items = Vec::new();
         if self.may_raise_alarm() {
             items.push(Item::new(Icon::Warning, strings::RAISE_ALARM_ITEM.tr(), Screen::RaiseAlarm));
+        }
+        if self.cx.model.may_start_drill(self.id()) {
             items.push(Item::new(Icon::Bell, strings::START_DRILL_ITEM.tr(), Screen::StartDrill));
         }
         if self.cx.model.may_manage_alarm(self.id()) {
             items.push(Item::new(Icon::People, strings::ROLL_CALL.tr(), Screen::RollCall(self.id())));
+        }
+        if self.cx.model.may_list_roll_calls(self.id()) {
+            items.push(Item::new(Icon::Clock, strings::PAST_ALARMS.tr(), Screen::PastAlarms(self.id())));
         }
         items
     }

@@ -7,15 +7,15 @@ use crate::app::base::{Action, Preferences};
 use crate::app::strings;
 use crate::model::Model;
 
-/// The level that the user has chosen for a conversation, and until when it is muted, in Unix milliseconds.
+/// The level that the user has chosen for a conversation, and until when it is muted, in the cluster's time.
 pub fn choice(model: &Model, conversation: u64) -> (NotifyLevel, u64) {
     let record = Notify::from_record(conversation, model.record(Notify::TABLE, conversation));
     (NotifyLevel::from_number(record.notify).unwrap_or_default(), record.until_ms)
 }
 
-/// The level in effect at `now_ms`.
+/// The level in effect when this device's clock shows `now_ms`. A wrong clock must not keep somebody off duty.
 pub fn level(model: &Model, conversation: u64, now_ms: u64) -> NotifyLevel {
-    Notify::from_record(conversation, model.record(Notify::TABLE, conversation)).level(now_ms)
+    Notify::from_record(conversation, model.record(Notify::TABLE, conversation)).level(model.cluster_time_ms(now_ms))
 }
 
 /// Number of unread messages that may notify, in all conversations but `except`.

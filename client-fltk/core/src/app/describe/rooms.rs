@@ -19,8 +19,10 @@ pub fn may_add(room: &Room) -> bool {
 /// this device does not know.
 pub fn may_delete(model: &Model, conversation: u64, message: &Message) -> bool {
     let is_own = message.sender == model.me();
+    let open_alarm = model.alarm(conversation).filter(|alarm| alarm.is_open());
     match model.room(conversation) {
         None => is_own,
+        Some(_) if open_alarm.is_some_and(|alarm| [alarm.number, alarm.first].contains(&message.number)) => false,
         Some(_) => joined(model, conversation).is_some_and(|room| is_own || room.role >= Role::Moderator),
     }
 }

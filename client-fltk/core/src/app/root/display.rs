@@ -208,7 +208,7 @@ impl App {
 
     /// Whether the program has to play the sound of an alarm, for as long as this is true.
     pub fn is_alarm_sounding(&self) -> bool {
-        self.session.alarms.is_sounding(&self.model)
+        self.session.alarms.is_sounding(self.cx())
     }
 
     /// The buttons for calls in the header of the open conversation; `None` if the user cannot call there, or is in its call.
@@ -355,7 +355,11 @@ impl App {
             self.chat().and_then(|chat| chat.composer.held_up_offer_ms(model)).filter(is_ahead),
             is_anybody_typing.then_some(self.now_ms + TYPING_POLL_MS),
         ];
-        let ends_of_muting = model.conversations.keys().map(|&id| notifications::choice(model, id).1).filter(is_ahead);
+        let muted_until = model.conversations.keys().map(|&id| notifications::choice(model, id).1);
+        let ends_of_muting = muted_until
+            .filter(|&until_ms| until_ms != 0)
+            .map(|until_ms| until_ms.saturating_sub_signed(model.link.clock_offset_ms))
+            .filter(is_ahead);
         let delays =
             deadlines.into_iter().flatten().chain(ends_of_muting).map(|time_ms| time_ms.saturating_sub(self.now_ms));
         delays.fold(strings::until_midnight(self.now_ms), u64::min)

@@ -162,7 +162,7 @@ impl App {
         if was_login_loading && !self.is_login_loading() {
             self.out.push(Cmd::FocusTop);
         }
-        self.session.alarms.handle_reply(&mut reply);
+        self.session.alarms.handle_reply(&mut reply, self.model.me());
         self.session.cache.handle_reply(&mut reply, &self.device, &mut self.out);
         self.session.downloads.handle_reply(&mut reply, &self.model, self.now_ms, &mut self.out);
 

@@ -177,7 +177,11 @@ impl App {
         self.session.cache.poll(&self.model, &self.device, self.now_ms, &mut self.out);
 
         let Parts { cx, alarms, calls, workspace, notifier, subscriptions, out, .. } = self.parts();
-        alarms.poll(cx, out);
+        let roll_call_in_view = match workspace.panel.screen() {
+            Some(&Screen::RollCall(room)) if cx.device.has_focus => Some(room),
+            _ => None,
+        };
+        alarms.poll(roll_call_in_view, cx, out);
         calls.poll(cx, out);
         workspace.poll(cx, out);
         if notifier.hold_back(calls.quiet_conversations()) {

@@ -40,12 +40,10 @@ pub const ALARM_TEXT_TOO_LONG: Text = text!("This is too long for an alarm. Send
 pub const DRILL_ABOUT: Text = text!("A drill notifies like an alarm, and is marked as a drill everywhere.");
 pub const ALARM_IS_LOUD: Text = text!("Their devices will ring, even during quiet hours.");
 pub const ALARM_IS_SILENT: Text = text!("This alarm is silent. Their devices will show it without a sound.");
-pub const REPLACES_ALARM: Text = text!(
-    "An alarm is already open here. A new one deletes its roll call, and everybody has to \
-    answer again. To give news, send a message instead."
+pub const JOINS_ALARM: Text = text!(
+    "An alarm is already open here. Yours joins it, and everybody has to answer again. \
+    To give news, send a message instead."
 );
-pub const ALREADY_RINGING: Text =
-    text!("An alarm is already ringing here, and only a moderator can replace it. Send a message if you know more.");
 pub const CANNOT_RAISE_ALARM: Text = text!("You cannot raise an alarm in this room.");
 
 pub const SENDING_ALARM: Text = text!("Sending…");
@@ -64,6 +62,10 @@ pub const ANSWER_NOT_SENT: Text = text!("Your answer has not arrived yet. Samira
 pub const ANSWERED_SAFE: Text = text!("You are marked as safe.");
 pub const ANSWERED_NEEDS_HELP: Text = text!("You are marked as needing help.");
 pub const ANSWERED_ON_IT: Text = text!("You are on it.");
+pub const STILL_NEEDS_HELP: Text = text!("You are still marked as needing help.");
+pub const JOINED_AFTER_ALARM: Text = text!("You joined after this alarm, so you are not asked to answer.");
+pub const NOBODY_ON_DUTY: Text = text!("Nobody is on duty, so it rings for everybody.");
+pub const SOMEBODY_NEEDS_HELP: Text = text!("Somebody needs help. Open the roll call.");
 
 pub const NEEDS_HELP: Text = text!("Needs help");
 pub const NO_ANSWER: Text = text!("No answer");
@@ -79,6 +81,23 @@ pub const CSV_WITHOUT_TEXT: Text =
     text!("The text of the alarm could not be loaded, so the file has only the roll call.");
 pub const NO_ROLL_CALL: Text = text!("There is no roll call that you can see.");
 pub const DRILL_ROLL_CALL: Text = text!("Roll call (drill)");
+/// Follows the name of a person in a roll call who is safe now.
+pub const HAD_CALLED_FOR_HELP: Text = text!("had asked for help");
+pub const CONTINUED_LATER: Text = text!("A later alert has continued this roll call.");
+pub const PAST_ALARMS: Text = text!("Past alarms");
+pub const NO_PAST_ALARMS: Text = text!("This room has had no alarm.");
+/// A practice alarm, in a list of alarms.
+pub const DRILL: Text = text!("Drill");
+pub const ERASE_ROLL_CALL: Text = text!("Erase roll call");
+pub const ERASE_ROLL_CALL_ITEM: Text = text!("Erase roll call…");
+pub const ERASE_ROLL_CALL_QUESTION: Text =
+    text!("Erase this roll call for good? The record of who answered and who needed help is lost.");
+pub const ERASE_ROLL_CALL_PURPOSE: Text = text!("Erase a roll call.");
+pub const ROLL_CALL_ERASED: Text = text!("The roll call was erased.");
+pub const LEAVE_ALARM_ROOM_AS_OWNER: Text = text!(
+    "If you are its only owner, only a moderator or an administrator can take over. The webhooks that you added stop \
+    raising alarms."
+);
 pub const END_ALARM: Text = text!("End alarm");
 pub const END_ALARM_ITEM: Text = text!("End alarm…");
 pub const END_ALARM_QUESTION: Text =
@@ -143,6 +162,32 @@ pub fn answered_count(answered: u64, total: u64) -> String {
 
 pub fn needs_help_count(count: u64) -> String {
     tr_plural!(count, "{count} needs help", "{count} need help")
+}
+
+/// The figures of a roll call in one line.
+pub fn roll_call_figures(answered: u64, total: u64, needs_help: u64) -> String {
+    let help = if needs_help == 0 { String::new() } else { needs_help_count(needs_help) };
+    super::dotted([&*answered_count(answered, total), &help])
+}
+
+pub fn help_needed_in(room: &dyn Display) -> String {
+    tr!("Help needed in {room}", room)
+}
+
+pub fn alert_count(count: u64) -> String {
+    tr_plural!(count, "{count} alert", "{count} alerts")
+}
+
+/// The last line of a list of alerts that is too long for a banner.
+pub fn more_alerts(count: u64) -> String {
+    tr_plural!(count, "and {count} more in the room", "and {count} more in the room")
+}
+
+pub fn alarm_rooms_lose_owner(names: &dyn Display) -> String {
+    tr!(
+        "These alarm rooms lose their only owner, and only a moderator or an administrator can take over: {names}.",
+        names
+    )
 }
 
 pub fn raised_by(name: &dyn Display, time: &dyn Display) -> String {

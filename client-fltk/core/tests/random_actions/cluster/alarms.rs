@@ -1,16 +1,17 @@
 //! Alarms, their answers and their roll calls.
 
 use client_core::command::Answer;
-use client_core::model::alarm::{AlarmMode, RollCall, RollCallEntry};
+use client_core::model::alarm::{AlarmAnswer, AlarmMode, RollCall, RollCallEntry, RollCallSummary};
 use client_core::model::{Message, Role, RoomSettings};
 use fastrand::Rng;
 use wire::v2::alarm::{ALARM_PREFIX, DRILL_PREFIX, OwnedAlarm};
+use wire::v2::roll_call::OwnedRollCalls;
 use wire::v2::{Code, request};
 
 use super::{Cluster, START_MS};
 
 impl Cluster {
-    /// Lets somebody else raise an alarm, which may replace an open one, or end that.
+    /// Lets somebody else raise an alarm, which may join an open one, or end that.
     pub(crate) fn receive_alarm(&mut self, rng: &mut Rng) {
         let me = self.me();
         let mut members = Vec::new();
@@ -24,7 +25,7 @@ impl Cluster {
             Some(alarm) if rng.bool() => self.end_alarm(id, alarm.number, user),
             Some(_) | None => {
                 let text = format!("fire {}", self.mark.word());
-                let alarm = request::RaiseAlarm { conversation: id, text: &text, drill: rng.bool(), seq: 0 };
+                let alarm = request::RaiseAlarm { conversation: id, text: &text, drill: rng.bool(), key: "", seq: 0 };
                 self.raise_alarm(&alarm, user).map(drop)
             }
         };
@@ -35,8 +36,8 @@ impl Cluster {
         if !self.account.admin {
             return Err(Code::NotAllowed);
         }
-        if let (0, Ok(alarm)) = (change.mode, self.latest_alarm(change.conversation)) {
-            self.end_alarm(change.conversation, alarm.number, self.me())?;
+        if change.mode == 0 && self.latest_alarm(change.conversation).is_ok_and(|alarm| alarm.ended_ms == 0) {
+            return Err(Code::NotAllowed);
         }
         self.change_room(change.conversation, |room| {
             room.alarm_mode = change.mode;
@@ -49,8 +50,12 @@ impl Cluster {
         let RoomSettings { alarm_mode: mode, silent, .. } = *self.alarm_room(id)?;
         let text = format!("{}{}", if raise.drill { DRILL_PREFIX } else { ALARM_PREFIX }, raise.text);
         let number = self.post(id, Message { sender, text: text.into(), ..Message::default() });
-        let alarm =
+        let mut alarm =
             OwnedAlarm { number, sender, time_ms: START_MS, mode, silent, drill: raise.drill, ..OwnedAlarm::default() };
+        if let Some(joined) = self.latest_alarm(id).ok().filter(|open| open.ended_ms == 0 && !open.drill) {
+            alarm.earlier = joined.earlier + 1;
+            alarm.first = joined.wire().oldest_alert();
+        }
         self.answers.retain(|&(room, _), _| room != id);
         self.change_room(id, |room| room.alarm = Some(alarm))?;
         Ok(Answer::Stored { conversation: id, number })
@@ -82,7 +87,8 @@ impl Cluster {
         self.change_room(id, |room| room.alarm = Some(ended))
     }
 
-    pub(super) fn roll_call(&self, id: u64) -> Result<Answer, Code> {
+    pub(super) fn roll_call(&self, wanted: &request::ReadRollCall) -> Result<Answer, Code> {
+        let id = wanted.conversation;
         let alarm = self.latest_alarm(id)?;
         let room = &self.conversations[&id];
         if room.role(self.me()) < Role::Moderator && alarm.sender != self.me() {
@@ -93,9 +99,31 @@ impl Cluster {
             let answer = self.answers.get(&(id, user)).copied().unwrap_or(0);
             list.total += 1;
             list.count += u64::from(answer != 0);
-            list.people.push(RollCallEntry { person: self.people[&user].clone(), answer, ..RollCallEntry::default() });
+            let needs_help = answer == AlarmAnswer::NeedsHelp.number();
+            list.needs_help += u64::from(needs_help);
+            if needs_help || !wanted.needs_help {
+                list.people.push(RollCallEntry {
+                    person: self.people[&user].clone(),
+                    answer,
+                    ..RollCallEntry::default()
+                });
+            }
         }
         Ok(Answer::RollCall(Box::new(list)))
+    }
+
+    /// Lists only the latest alarm, because the answers to earlier ones are not kept.
+    pub(super) fn roll_calls(&self, id: u64) -> Answer {
+        let latest = self.latest_alarm(id).map(|alarm| RollCallSummary { alarm, ..RollCallSummary::default() });
+        Answer::RollCalls(OwnedRollCalls { roll_calls: Vec::from_iter(latest), more: false, stale: false })
+    }
+
+    pub(super) fn open_alerts(&self, id: u64) -> Result<Answer, Code> {
+        let alarm = self.latest_alarm(id)?.wire();
+        let is_alert =
+            |message: &&Message| message.number >= alarm.oldest_alert() && message.text.starts_with(ALARM_PREFIX);
+        let messages = self.conversations[&id].messages.iter().filter(is_alert).cloned().collect();
+        Ok(Answer::Messages { conversation: id, messages, more: false, stale: false })
     }
 
     fn joined_room(&self, id: u64) -> Result<&RoomSettings, Code> {

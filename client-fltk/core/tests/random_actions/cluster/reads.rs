@@ -131,7 +131,11 @@ impl Cluster {
             }
             Request::Members(wanted) => return self.members(wanted),
             Request::RollCall(wanted) => {
-                return self.roll_call(wanted.conversation).map_or_else(Reply::from, Reply::from);
+                return self.roll_call(wanted).map_or_else(Reply::from, Reply::from);
+            }
+            Request::RollCalls(wanted) => self.roll_calls(wanted.conversation),
+            Request::OpenAlerts(wanted) => {
+                return self.open_alerts(wanted.conversation).map_or_else(Reply::from, Reply::from);
             }
             Request::Rooms(wanted) => Answer::Rooms(page(self.rooms(wanted))),
             Request::Search(wanted) => self.search(wanted),

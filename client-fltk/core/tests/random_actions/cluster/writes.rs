@@ -44,6 +44,7 @@ impl Cluster {
             Request::Create(create) => return Ok(self.create(create)),
             Request::Alarm(alarm) => return self.raise_alarm(alarm, self.me()),
             Request::Answer(answer) => self.answer_alarm(answer)?,
+            Request::EraseRollCall(erase) => self.answers.retain(|&(room, _), _| room != erase.conversation),
             Request::EndAlarm(end) => self.end_alarm(end.conversation, end.number, self.me())?,
             Request::SetAlarms(change) => self.set_alarms(change)?,
             Request::Edit(edit) => self.edit(edit)?,

@@ -487,7 +487,7 @@ impl ClusterState {
         stream: &TcpStream,
         cluster: &'static str,
     ) -> Option<Reply<'_>> {
-        let identity = server.identity().unwrap_or(Identity { user: 0, device: 0, read_only: false });
+        let identity = server.identity().unwrap_or(Identity { user: 0, device: 0, read_only: false, is_board: false });
         Some(match request {
             Request::Hello(_) => {
                 let nodes = self.nodes.iter().map(|address| item::Node { name: "n", address, leader: false }).collect();
@@ -621,7 +621,7 @@ impl ClusterState {
             let known = self.devices.entry(device).or_insert(new);
             (known.token, known.former_token) = (token, former_token);
         }
-        let identity = Identity { user, device, read_only: self.stale };
+        let identity = Identity { user, device, read_only: self.stale, is_board: false };
         server.logged_in(identity);
         let last_seq = self.devices.get(&device).map_or(0, |found| found.last_seq);
         let connection = self.connections.iter_mut().find(|connection| connection.id == id).unwrap();

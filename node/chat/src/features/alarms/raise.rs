@@ -9,16 +9,19 @@ use wire::v2::item::MENTION_ALL;
 use wire::v2::room::Role;
 use wire::v2::{Code, request};
 
-use crate::features::alarm_lifecycle::{self, AlarmMessage};
-use crate::features::alarm_limits::RateLimit;
+use crate::alarm::AlarmSettings;
+use crate::alert::AlertKey;
+use crate::features::alarm_lifecycle::limits::RateLimit;
+use crate::features::alarm_lifecycle::row::{AlarmMessage, is_live_bot};
+use crate::features::alarm_lifecycle::{alerts, incident, rules_0_2};
 use crate::features::revisions::accept_text;
 use crate::features::rooms::timeline::{check_post, enter};
 use crate::message::References;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
-use crate::rule::{Context, RuleResult, change_number, refuse, require};
+use crate::rule::{Context, Rejection, RuleResult, change_number, refuse, require};
 use crate::state::{Change, Rows, State};
 
-/// Posts a message that mentions everybody, and makes it the room's alarm.
+/// Posts a message that mentions everybody, and makes it the room's latest alarm.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RaiseAlarm<'a> {
     /// Id of the room.
@@ -40,7 +43,11 @@ impl Prepare for request::RaiseAlarm<'_> {
             let why = format!("the text of an alarm has at most {ALARM_TEXT_BYTES_MAX} bytes");
             return Err(Invalid::new(Code::Malformed, why));
         }
-        Ok(EncodedOp::new(&RaiseAlarm { room: self.conversation, text, is_drill: self.drill, deadline_ms: u64::MAX }))
+        let alarm = RaiseAlarm { room: self.conversation, text, is_drill: self.drill, deadline_ms: u64::MAX };
+        if self.key.is_empty() || self.drill {
+            return Ok(EncodedOp::new(&alarm));
+        }
+        Ok(EncodedOp::new(&RaiseAlarmWithKey { alarm, key: AlertKey::of(self.key) }))
     }
 }
 
@@ -58,45 +65,123 @@ impl Op for RaiseAlarm<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        self.raise(state, at, None)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
+        Ok(matches!(*first, Outcome::Posted { conversation, .. } if conversation == self.room))
+    }
+}
+
+impl RaiseAlarm<'_> {
+    fn raise<S: State>(&self, state: &mut S, at: Context, chosen_key: Option<AlertKey>) -> RuleResult<S> {
         let (room, own) = enter(state, self.room, at.user)?;
         let Some(settings) = room.alarms.settings else { return refuse(AlarmRefusal::NotAlarmRoom) };
         let reach = check_post(state, self.room, at.user)?;
         require(!room.public || own.role >= Role::Moderator, AlarmRefusal::PublicRoom)?;
         require(at.time_ms <= self.deadline_ms, AlarmRefusal::TooLate)?;
-        if self.is_drill {
-            require(room.alarms.open().is_none_or(|open| open.is_drill), AlarmRefusal::StillOpen)?;
+        if let Some(open) = room.alarms.open().filter(|_| self.is_drill) {
+            let may_replace = !at.has_0_3_rules() || room.is_in_charge(at.user, own.role);
+            require(open.is_drill && may_replace, AlarmRefusal::StillOpen)?;
         }
-        if let Some(ringing) = alarm_lifecycle::real_alarm_ringing(&room, at) {
-            // A replacement discards the answers, and its sender may end it. Any member could thus give a false all-clear,
-            // and a script that repeats its alarm would restart the roll call each time.
-            let may_replace =
-                ringing.is_managed_by(at.user, own.role) && !alarm_lifecycle::is_live_bot(state, at.user)?;
-            require(may_replace, AlarmRefusal::AlreadyRinging)?;
-        }
+        let key = if at.has_0_3_rules() {
+            incident::require_recipient(state, self.room, at.user)?;
+            self.refuse_repeat(state, at, chosen_key)?
+        } else {
+            require(!rules_0_2::must_not_replace(state, at, &room, own.role)?, AlarmRefusal::AlreadyRinging)?;
+            None
+        };
         let limit = if self.is_drill { RateLimit::Drills } else { RateLimit::Alarms };
         require(limit.take(state, at, at.user)?, AlarmRefusal::TooMany)?;
 
-        let prefix = if self.is_drill { DRILL_PREFIX } else { ALARM_PREFIX };
         let text = if self.text.is_empty() { &room.name } else { self.text };
-        let id = change_number(state);
-        let number = state.last_number(self.room)? + 1;
-        state.write(&Change::MessageAdded {
-            id,
-            conversation: self.room,
-            number,
-            sender: at.user,
-            time_ms: at.time_ms,
-            text: &format!("{prefix}{text}"),
-            // As with a forward, the device's outbox does not hold this text, so it receives the message like any other.
-            writer: Writer { device: 0, epoch: 0 },
-            seq: 0,
-            references: &References { mentions: vec![MENTION_ALL], ..References::default() },
-        })?;
-        alarm_lifecycle::start(state, at, AlarmMessage { room: self.room, number, id }, settings, self.is_drill)?;
+        let AlarmMessage { number, id, .. } = post(state, at, self.room, text, settings, self.is_drill)?;
+        alerts::set_keys(state, at, self.room, key.as_slice(), Some(number))?;
         Ok(Outcome::Posted { conversation: self.room, number, id, reach })
     }
 
-    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
-        Ok(matches!(*first, Outcome::Posted { conversation, .. } if conversation == self.room))
+    /// Refuses a repeat, and returns the key of any other alert. A person or a board has pressed a button, which has none
+    /// unless the sender has chosen one.
+    fn refuse_repeat<S: State>(
+        &self,
+        state: &S,
+        at: Context,
+        chosen_key: Option<AlertKey>,
+    ) -> Result<Option<AlertKey>, Rejection<S::Error>> {
+        let is_from_program = !self.is_drill && is_live_bot(state, at.user)? && !alerts::is_from_board(state, at)?;
+        let Some(key) = chosen_key.or_else(|| is_from_program.then(|| AlertKey::of(self.text))) else {
+            return Ok(None);
+        };
+        match state.alarm_of_alert(self.room, at.user, key)?.filter(|alarm| alerts::covers_repeat(alarm, at)) {
+            Some(alarm) if alarm.end.is_none() => refuse(AlarmRefusal::AlreadyRinging),
+            // Without a chosen key, the same text after an answer may be the second press of a button.
+            Some(_) if chosen_key.is_some() => refuse(AlarmRefusal::JustAnswered),
+            Some(_) | None => Ok(Some(key)),
+        }
+    }
+}
+
+/// Stores the message of an alarm from `at.user`, and starts the alarm.
+pub(super) fn post<S: State>(
+    state: &mut S,
+    at: Context,
+    room: u64,
+    text: &str,
+    settings: AlarmSettings,
+    is_drill: bool,
+) -> Result<AlarmMessage, S::Error> {
+    let prefix = if is_drill { DRILL_PREFIX } else { ALARM_PREFIX };
+    let id = change_number(state);
+    let number = state.last_number(room)? + 1;
+    state.write(&Change::MessageAdded {
+        id,
+        conversation: room,
+        number,
+        sender: at.user,
+        time_ms: at.time_ms,
+        text: &format!("{prefix}{text}"),
+        // As with a forward, the device's outbox does not hold this text, so it receives the message like any other.
+        writer: Writer { device: 0, epoch: 0 },
+        seq: 0,
+        references: &References { mentions: vec![MENTION_ALL], ..References::default() },
+    })?;
+    let message = AlarmMessage { room, number, id };
+    if at.has_0_3_rules() {
+        incident::start(state, at, message, settings, is_drill)?;
+    } else {
+        rules_0_2::start(state, at, message, settings, is_drill)?;
+    }
+    Ok(message)
+}
+
+/// A [`RaiseAlarm`] whose sender has named the alert. It is an op of its own, because the fields of a released op are fixed.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RaiseAlarmWithKey<'a> {
+    /// The alarm, which is no drill.
+    #[serde(borrow)]
+    pub alarm: RaiseAlarm<'a>,
+    /// Key of the alert.
+    pub key: AlertKey,
+}
+
+impl Op for RaiseAlarmWithKey<'_> {
+    fn cost(&self) -> Cost {
+        self.alarm.cost()
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        self.alarm.authorize(auth)
+    }
+
+    fn validate(&self) -> bool {
+        self.alarm.validate() && !self.alarm.is_drill
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        self.alarm.raise(state, at, Some(self.key))
+    }
+
+    fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
+        self.alarm.is_retry_of(rows, user, first)
     }
 }

@@ -10,7 +10,7 @@ use wire::v2::{Code, request};
 
 use crate::admin::Subject;
 use crate::alarm::AlarmSettings;
-use crate::features::alarm_lifecycle;
+use crate::features::alarm_lifecycle::{incident, row, rules_0_2};
 use crate::features::audit;
 use crate::features::powers::require_admin;
 use crate::features::rooms::settings::manage;
@@ -29,7 +29,7 @@ use crate::state::{Rows, State};
 pub struct SetAlarms {
     /// Id of the room.
     pub room: u64,
-    /// The new settings. `None` makes the room an ordinary one, and ends its open alarm.
+    /// The new settings. `None` makes the room an ordinary one.
     pub settings: Option<AlarmSettings>,
 }
 
@@ -71,9 +71,10 @@ impl Op for SetAlarms {
         }
 
         if self.settings.is_none() {
-            alarm_lifecycle::end(state, at, id)?;
+            incident::require_none_open(&room, at)?;
+            rules_0_2::end(state, at, id, false)?;
         }
-        alarm_lifecycle::update(state, id, |alarms| alarms.settings = self.settings)?;
+        row::update(state, id, |alarms| alarms.settings = self.settings)?;
         let act = if self.settings.is_some() { Act::EnabledAlarms } else { Act::DisabledAlarms };
         add_notice(state, at, id, (act, &[], ""))?;
         let mode = self.settings.map_or(0, |settings| settings.mode.number());

@@ -534,7 +534,7 @@ impl<S: State> Importer<'_, S> {
                 self.room(id)?;
                 // A room that is in use keeps its settings.
                 if self.progress.has_conversation(id) {
-                    alarm_lifecycle::update(self.state, id, |alarms| alarms.settings = Some(settings))?;
+                    alarm_lifecycle::row::update(self.state, id, |alarms| alarms.settings = Some(settings))?;
                 }
                 Ok(())
             }

@@ -6,8 +6,9 @@ use wire::v2::admin::Setting;
 use wire::v2::room::Role;
 
 use super::timeline::set_membership;
+use crate::features::alarm_lifecycle::duty;
 use crate::room::{Membership, Room, RoomState};
-use crate::rule::change_number;
+use crate::rule::{Context, change_number};
 use crate::state::{Change, Lookup, Rows, State};
 
 /// Returns the membership of a user who joins the room `id` now. All existing messages count as read.
@@ -56,27 +57,33 @@ pub(crate) fn admit<S: State>(state: &mut S, id: u64, user: u64, role: Role) -> 
 
     let membership = new_member(state, id, &room, Membership::NONE)?;
     set_membership(state, id, user, Membership { role, ..membership })?;
+    duty::note_new_member(state, id, user)?;
     resize(state, id, &room, room.size + 1)
 }
 
 /// Removes a deleted account from all its rooms without posting notices.
-pub(crate) fn leave_all<S: State>(state: &mut S, user: u64) -> Result<(), S::Error> {
+pub(crate) fn leave_all<S: State>(state: &mut S, at: Context, user: u64) -> Result<(), S::Error> {
     for id in state.rooms_of(user)? {
         let Some(room) = state.room(id)? else { continue };
         let Some(membership) = state.membership(id, user)? else { continue };
         set_membership(state, id, user, Membership { role: Role::Out, ..membership })?;
         if membership.role == Role::Owner {
-            pass_ownership(state, id)?;
+            pass_ownership(state, at, id)?;
         }
         resize(state, id, &room, room.size - 1)?;
+        duty::review(state, at, id)?;
     }
     Ok(())
 }
 
 /// Promotes the [`Rows::successor`] of a room to owner, after an owner has left. Returns the id of the promoted user,
 /// or `None` if there is no successor or the successor is already an owner.
-pub(super) fn pass_ownership<S: State>(state: &mut S, id: u64) -> Result<Option<u64>, S::Error> {
-    let Some((successor, membership)) = state.successor(id, 0)? else { return Ok(None) };
+///
+/// The owner of an alarm room sees who needs help and can give the all-clear, so no ordinary member inherits one.
+pub(super) fn pass_ownership<S: State>(state: &mut S, at: Context, id: u64) -> Result<Option<u64>, S::Error> {
+    let has_alarms = at.has_0_3_rules() && state.room(id)?.is_some_and(|room| !room.alarms.is_unused());
+    let next = if has_alarms { state.alarm_room_successor(id)? } else { state.successor(id, 0)? };
+    let Some((successor, membership)) = next else { return Ok(None) };
     if membership.role == Role::Owner {
         return Ok(None);
     }

@@ -12,6 +12,7 @@ use super::members::{is_small, new_member, pass_ownership, resize};
 use super::timeline::{add_notice, set_membership};
 use crate::admin::Subject;
 use crate::features::accounts;
+use crate::features::alarm_lifecycle::duty;
 use crate::features::audit;
 use crate::features::blocks::{Contact, require_reach};
 use crate::features::pins::UNREAD;
@@ -115,6 +116,7 @@ impl Op for SetRole {
             set_membership(state, id, user, Membership { role: self.role, ..membership })?;
             if joins {
                 UNREAD.put(state, user, id, if user == at.user { 0 } else { at.user })?;
+                duty::note_new_member(state, id, user)?;
             }
         }
         resize(state, id, &room, size)?;
@@ -129,12 +131,13 @@ impl Op for SetRole {
         }
         if (own, self.role) == (Role::Owner, Role::Out)
             && users.contains(&at.user)
-            && let Some(heir) = pass_ownership(state, id)?
+            && let Some(heir) = pass_ownership(state, at, id)?
         {
             add_notice(state, at, id, (Act::MadeOwner, &[heir], ""))?;
         }
         if !self.role.is_member() {
             accounts::revoke_webhooks_of(state, at, id, &users)?;
+            duty::review(state, at, id)?;
         }
         // Joining counts too, or one account could fill a timeline with notices by joining and leaving.
         let added = members_after.saturating_sub(members_before);
@@ -255,6 +258,7 @@ pub(crate) fn join_invited<S: State>(state: &mut S, at: Context, id: u64) -> Res
     let was = state.membership(id, at.user)?.unwrap_or(Membership::NONE);
     let membership = new_member(state, id, &room, was)?;
     set_membership(state, id, at.user, membership)?;
+    duty::note_new_member(state, id, at.user)?;
     resize(state, id, &room, room.size + 1)?;
     if is_small(&room, room.size + 1) {
         add_notice(state, at, id, (Act::Joined, &[at.user], ""))?;

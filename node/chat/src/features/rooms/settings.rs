@@ -17,7 +17,7 @@ use super::roles::check_new_member;
 use super::timeline::{add_notice, enter, set_membership};
 use crate::admin::Subject;
 use crate::features::accounts;
-use crate::features::alarm_lifecycle;
+use crate::features::alarm_lifecycle::{incident, rules_0_2};
 use crate::features::audit;
 use crate::features::blocks::{Contact, require_reach};
 use crate::features::pins::UNREAD;
@@ -210,6 +210,9 @@ impl Op for ConfigureRoom<'_> {
             require_admin_for(state, at, Power::Sensitive, RoomRefusal::NeedsOwner)?;
         }
         require(was.state == RoomState::Live || room.state != RoomState::Archived, RoomRefusal::Archived)?;
+        if was.state == RoomState::Live && room.state != RoomState::Live {
+            incident::require_none_open(&was, at)?;
+        }
 
         if !is_own_right {
             let act = if room.state == RoomState::Gone { AdminAct::DeleteRoom } else { AdminAct::ConfigureRoom };
@@ -234,7 +237,7 @@ impl Op for ConfigureRoom<'_> {
                 add_notice(state, at, id, (act, &[], text))?;
             }
             if room.state == RoomState::Archived {
-                alarm_lifecycle::end(state, at, id)?;
+                rules_0_2::end(state, at, id, false)?;
             }
         }
         Ok(Outcome::RoomChanged(Reach { notified: was.size, added: 0 }))

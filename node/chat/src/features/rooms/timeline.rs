@@ -57,7 +57,8 @@ pub(crate) fn clear<S: State>(state: &mut S, id: u64, user: u64, upto: u64) -> R
     let (room, own) = enter(state, id, user)?;
     let floor = upto.min(state.last_number(id)?);
     // The user could no longer see or answer the alarm, and would stay on its roll call.
-    let hides_alarm = room.alarms.open().is_some_and(|alarm| own.floor < alarm.number && alarm.number <= floor);
+    let open = room.alarms.wire().filter(|alarm| alarm.is_open() && alarm.number > own.floor);
+    let hides_alarm = open.is_some_and(|alarm| floor > own.floor && alarm.oldest_alert() <= floor);
     require(!hides_alarm, AlarmRefusal::StillOpen)?;
     if floor > own.floor {
         set_membership(state, id, user, Membership { floor, read: own.read.max(floor), ..own })?;

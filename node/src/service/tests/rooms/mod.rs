@@ -267,7 +267,7 @@ impl Node {
 
     /// Connects a user who has no session yet.
     pub(super) async fn come_online(&mut self, user: u64) {
-        let who = wire::session::server::Identity { user, device: 1, read_only: false };
+        let who = wire::session::server::Identity { user, device: 1, read_only: false, is_board: false };
         let (conn, options) =
             (ConnId::of_call(1), crate::connection::bridge::CallOptions { listens: true, ..Default::default() });
         let origin = Origin::of_socket(conn, Ipv4Addr::LOCALHOST.into());

@@ -12,7 +12,7 @@ use rusqlite::params;
 use super::Tx;
 use crate::tables::rows::{Prepared as _, sql};
 use crate::tables::usage::{CHARGE, charge_at};
-use crate::tables::{admin, details, expiry, files, imports, records, rooms, sign_in, webhooks};
+use crate::tables::{admin, alarms, details, expiry, files, imports, records, rooms, sign_in, webhooks};
 
 impl Tx<'_> {
     pub(super) fn delete_user(&mut self, id: u64, time_ms: u64, changed: u64) -> rusqlite::Result<()> {
@@ -174,11 +174,17 @@ impl Tx<'_> {
 
     pub(super) fn purge_room(&mut self, id: u64, count_max: u32) -> rusqlite::Result<()> {
         self.set_picture([0, id], 0, &[])?;
+        alarms::remove(self.connection, id, 0..=u64::MAX)?;
         if self.remove_messages(id, u64::MAX, count_max)? >= count_max as usize {
             return Ok(());
         }
         self.connection.write("DELETE FROM past_memberships WHERE room = ?1", [sql(id)])?;
         self.cache.rooms.get_mut().count(self.connection, id, |room| room.last_number = 0)
+    }
+
+    pub(super) fn erase_roll_call(&mut self, room: u64, number: u64) -> rusqlite::Result<()> {
+        self.deleted = true;
+        alarms::remove(self.connection, room, number..=number)
     }
 
     /// Credits deleted text to a user's quota.
@@ -189,6 +195,7 @@ impl Tx<'_> {
     fn remove_details(&mut self, conversation: u64, numbers: RangeInclusive<u64>) -> rusqlite::Result<()> {
         let range = [conversation, *numbers.start(), *numbers.end()].map(sql);
         self.files.extend(files::detach(self.connection, "conversation = ?1 AND number BETWEEN ?2 AND ?3", range)?);
+        alarms::remove_alerts(self.connection, conversation, numbers.clone())?;
         for user in details::remove(self.connection, conversation, numbers)? {
             self.free_text(user, REACTION_QUOTA_BYTES as i64);
         }

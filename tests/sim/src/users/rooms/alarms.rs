@@ -44,7 +44,7 @@ impl Actor {
             1 => Command::end_alarm(id, outdated_number(room, rng)),
             2..4 => Command::answer_alarm(id, outdated_number(room, rng), any_answer(room, rng)),
             4..6 => Command::answer_alarm_for(id, number, rooms.users[pick(rng, &ACCOUNTS)], any_answer(room, rng)),
-            6..11 => Command::roll_call(id, 0),
+            6..11 => Command::roll_call(id, 0, 0),
             11 => self.raise(id, rng),
             12.. if is_open || rng.u8(..6) == 0 => Command::answer_alarm(id, number, any_answer(room, rng)),
             12.. => self.raise(id, rng),
@@ -98,11 +98,15 @@ pub(crate) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
 /// Reads and checks a roll call. Returns `None` if the user is refused.
 fn read_roll_call(session: &mut Session, conversation: u64) -> Result<Option<RollCall>> {
     let asked_ms = true_ms();
-    let page = session.ask(Request::RollCall(ReadRollCall { conversation, after: 0 }), |reply| match reply {
-        Reply::RollCall(page) => Ok(Some(RollCall::from(&page))),
-        Reply::Error(error) if matches!(error.code, Code::NotAllowed | Code::NoSuchMessage) => Ok(None),
-        other => bail!("to roll_call: {other:?}"),
-    })?;
+    let page =
+        session.ask(
+            Request::RollCall(ReadRollCall { conversation, ..ReadRollCall::default() }),
+            |reply| match reply {
+                Reply::RollCall(page) => Ok(Some(RollCall::from(&page))),
+                Reply::Error(error) if matches!(error.code, Code::NotAllowed | Code::NoSuchMessage) => Ok(None),
+                other => bail!("to roll_call: {other:?}"),
+            },
+        )?;
     match &page {
         Some(page) => require(check_roll_call(session.user, conversation, page, asked_ms)),
         None => count("alarm roll calls refused", 1),

@@ -10,6 +10,7 @@ use crate::app::panel::page::{Event, List, Press, Row};
 use crate::app::strings;
 use crate::command::{Answer, Command, ListedMember, ListedRoom};
 use crate::model::Person;
+use crate::model::alarm::RollCallSummary;
 
 /// Items on one page of most lists.
 pub(in crate::app::panel) const PAGE: u64 = 50;
@@ -221,5 +222,12 @@ impl Item for Report {
 impl Item for AuditEntry {
     fn batch(answer: Answer, _: usize) -> Option<Batch<Self>> {
         if let Answer::Audit(page) = answer { Some(page.into()) } else { None }
+    }
+}
+
+impl Item for RollCallSummary {
+    fn batch(answer: Answer, _: usize) -> Option<Batch<Self>> {
+        let Answer::RollCalls(list) = answer else { return None };
+        Some(Batch { items: list.roll_calls, total: 0, has_more: list.more })
     }
 }

@@ -30,6 +30,7 @@ pub(super) fn page_of(screen: &Screen, open: Option<u64>, cx: Context<'_>) -> Op
         Screen::RaiseAlarm => Box::new(alarms::Raise::alarm(open?, cx)),
         Screen::StartDrill => Box::new(alarms::Raise::drill(open?, cx)),
         Screen::RollCall(room) => Box::new(alarms::RollCall::new(room)),
+        Screen::PastAlarms(room) => Box::new(alarms::PastAlarms::new(room)),
         Screen::EndAlarm { room, number } => {
             Box::new(alarms::end(room, &cx.model.alarm(room).filter(|alarm| alarm.number == number)?))
         }

@@ -57,7 +57,13 @@ impl DerefMut for Fixture {
 
 impl Fixture {
     pub(super) fn with_users<const N: usize>(names: [&str; N]) -> (Fixture, [u64; N]) {
+        Fixture::at_version(wire::replication::op::CLUSTER_VERSION, names)
+    }
+
+    /// The same with entries of this cluster version, from the first on.
+    pub(super) fn at_version<const N: usize>(cluster_version: u16, names: [&str; N]) -> (Fixture, [u64; N]) {
         let (directory, mut machine, _) = Machine::on_disk();
+        machine.cluster_version = cluster_version;
         let ids = names.map(|name| machine.signup(name));
         let connection = Connection::open(directory.path().join("state.db")).unwrap();
         (Fixture { machine, connection, directory }, ids)

@@ -280,13 +280,15 @@ impl Account {
 
     fn deletion_links(&self) -> [Row; 2] {
         let person = &self.0.person;
-        let webhooks = &self.0.webhooks;
+        let AccountInfo { webhooks, alarm_rooms, .. } = &self.0;
+        let lost_rooms = (!alarm_rooms.is_empty()).then(|| strings::alarm_rooms_lose_owner(&alarm_rooms.join(", ")));
+        let lost_webhooks = (!webhooks.is_empty()).then(|| strings::webhooks_stop(&webhooks.join(", ")));
+        let warning = [lost_rooms, lost_webhooks].into_iter().flatten().reduce(|first, next| format!("{first} {next}"));
         let confirm = |act, question: Bilingual, button, done: SuccessText| {
             let change = administer(act, person, done, CONFIRMATION_AND_ACCOUNT);
-            let lost_webhooks = (!webhooks.is_empty()).then(|| strings::webhooks_stop(&webhooks.join(", ")));
             Confirm::new(strings::delete_account_title(&person.nickname), question, button, change)
                 .dangerous()
-                .with_warning(lost_webhooks)
+                .with_warning(warning.clone())
         };
         let keeping_messages = Bilingual::of(|| strings::delete_account_question(&handle(person)));
         let with_messages = Bilingual::of(|| strings::erase_account_question(&handle(person)));

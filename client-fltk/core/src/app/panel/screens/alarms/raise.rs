@@ -39,13 +39,6 @@ impl Raise {
     fn action(&self) -> &'static str {
         if self.is_drill { strings::START_DRILL.tr() } else { strings::RAISE_ALARM.tr() }
     }
-
-    /// Whether a real alarm is ringing that the user may not replace.
-    fn must_not_replace(&self, cx: Context<'_>) -> bool {
-        let now_ms = cx.model.cluster_time_ms(cx.now_ms);
-        let is_ringing = cx.model.alarm(self.room).is_some_and(|alarm| !alarm.drill && alarm.is_ringing(now_ms));
-        is_ringing && !cx.model.may_manage_alarm(self.room)
-    }
 }
 
 impl Page for Raise {
@@ -55,16 +48,13 @@ impl Page for Raise {
 
     fn lead(&self, cx: Context<'_>) -> Option<String> {
         let others = cx.model.room(self.room)?.settings.size.saturating_sub(1);
-        (!self.must_not_replace(cx)).then(|| strings::alert_question(others))
+        Some(strings::alert_question(others))
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
         let Some(room) = cx.model.room(self.room).filter(|_| cx.model.may_raise_alarm(self.room)) else {
             return Content::rows(vec![Row::text(strings::CANNOT_RAISE_ALARM.tr())]);
         };
-        if self.must_not_replace(cx) {
-            return Content::rows(vec![Row::text(strings::ALREADY_RINGING.tr())]);
-        }
         let field =
             FormField::new(Field::Reason, strings::ALARM_TEXT.tr(), &self.text).with_hint(strings::OPTIONAL.tr());
         // The buttons come first, so that they are in sight above a phone's keyboard, and never move.
@@ -77,8 +67,8 @@ impl Page for Raise {
         } else {
             strings::ALARM_IS_LOUD.tr()
         }));
-        if cx.model.alarm(self.room).is_some_and(|alarm| alarm.is_open()) {
-            rows.push(Row::warning(strings::REPLACES_ALARM.tr()));
+        if cx.model.alarm(self.room).is_some_and(|alarm| alarm.is_open() && !alarm.drill) {
+            rows.push(Row::warning(strings::JOINS_ALARM.tr()));
         }
         Content::form(vec![field], rows)
     }

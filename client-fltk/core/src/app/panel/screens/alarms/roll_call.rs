@@ -1,16 +1,16 @@
-//! The live list of who has answered an alarm, and the question before it is ended.
+//! The list of who has answered an alarm, and the questions before the alarm is ended or its list is erased.
 
+use super::answer_for::AnswerFor;
 use crate::app::base::{Cmd, Output, Reply, Request};
 use crate::app::context::Context;
 use crate::app::describe::{Avatar, messages, rooms};
 use crate::app::panel::common::Confirm;
-use crate::app::panel::form::RowKind;
 use crate::app::panel::page::{Content, Event, Page, Press, Row, Update, Write};
 use crate::app::strings;
 use crate::command::{Answer, Command};
 use crate::icon::Icon;
 use crate::model::alarm::{self, Alarm, AlarmAnswer, RollCallEntry};
-use crate::model::{Delta, Message, Model, Person, Role};
+use crate::model::{Delta, Message, Model, Role};
 use crate::roll_call::{self, Pages, Progress};
 
 /// Milliseconds from a complete list to the next request. Answers are not pushed, because a large room has thousands.
@@ -22,19 +22,22 @@ const STALE_MS: u64 = 8_000;
 /// People of one section that are shown at first, and that "Show more" adds.
 const SECTION_STEP: usize = 100;
 
-/// The sections of the list, from top to bottom.
-const SECTIONS: [(Option<AlarmAnswer>, i18n::Text); 4] = [
-    (Some(AlarmAnswer::NeedsHelp), strings::NEEDS_HELP),
-    (None, strings::NO_ANSWER),
-    (Some(AlarmAnswer::Safe), strings::SAFE),
-    (Some(AlarmAnswer::OnIt), strings::ON_IT),
-];
+/// A section of the list: the answer of its people, and its heading.
+type Section = (Option<AlarmAnswer>, i18n::Text);
+
+/// The sections of those who have to be looked after, which come first.
+const OPEN_SECTIONS: [Section; 2] = [(Some(AlarmAnswer::NeedsHelp), strings::NEEDS_HELP), (None, strings::NO_ANSWER)];
+
+const SETTLED_SECTIONS: [Section; 2] =
+    [(Some(AlarmAnswer::Safe), strings::SAFE), (Some(AlarmAnswer::OnIt), strings::ON_IT)];
 
 /// Marks a text file as UTF-8, without which Excel garbles names.
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
 pub(in crate::app::panel) struct RollCall {
     room: u64,
+    /// The alarm that the page was opened for; `None` if it follows the room's latest.
+    chosen: Option<Alarm>,
     /// The last complete list.
     list: Option<List>,
     /// The pages of the next list that have arrived.
@@ -57,7 +60,7 @@ struct List {
     content: alarm::RollCall,
     /// When a majority has last confirmed the list, in Unix milliseconds; for one that none has, when it arrived.
     time_ms: u64,
-    /// Whether it was read after the end of the alarm, so that it no longer changes.
+    /// Whether it was read after it had stopped taking answers, so that it no longer changes.
     is_final: bool,
 }
 
@@ -77,6 +80,7 @@ impl RollCall {
     pub(in crate::app::panel) fn new(room: u64) -> Self {
         Self {
             room,
+            chosen: None,
             list: None,
             pages: Pages::default(),
             request: Request::default(),
@@ -89,9 +93,25 @@ impl RollCall {
         }
     }
 
-    /// The room's latest alarm, if the user may see its roll call.
+    /// The roll call of an alarm from the list of past ones.
+    pub(super) fn of(room: u64, alarm: Alarm) -> Self {
+        Self { chosen: Some(alarm), ..Self::new(room) }
+    }
+
+    /// The alarm of the page, if the user may see its roll call.
     fn alarm(&self, model: &Model) -> Option<Alarm> {
-        model.alarm(self.room).filter(|_| model.may_manage_alarm(self.room))
+        let latest = model.alarm(self.room).filter(|_| model.may_manage_alarm(self.room));
+        match self.chosen {
+            Some(chosen) if latest.is_none_or(|latest| latest.number != chosen.number) => {
+                model.may_list_roll_calls(self.room).then_some(chosen)
+            }
+            Some(_) | None => latest,
+        }
+    }
+
+    /// Whether the roll call of `alarm` takes answers. A later alert has a roll call of its own.
+    fn is_live(&self, alarm: &Alarm, model: &Model) -> bool {
+        model.alarm(self.room).is_some_and(|latest| latest.is_open() && latest.number == alarm.number)
     }
 
     /// The alarm with its list. A list of an earlier alarm is never shown for a newer one.
@@ -104,22 +124,24 @@ impl RollCall {
         self.pages = Pages::default();
         self.next_poll_ms = None;
         self.asked_for = self.alarm(model);
-        if self.asked_for.is_some() {
-            self.request.ask(Command::roll_call(self.room, 0), out);
+        if let Some(alarm) = self.asked_for {
+            self.request.ask(Command::roll_call(self.room, alarm.number, 0), out);
         }
     }
 
-    fn handle_page(&mut self, page: alarm::RollCall, now_ms: u64, out: &mut Output) {
+    fn handle_page(&mut self, page: alarm::RollCall, cx: Context<'_>, out: &mut Output) {
+        let number = page.number;
         match self.pages.add(page) {
-            Progress::After(user) => self.request.ask(Command::roll_call(self.room, user), out),
-            Progress::Complete(content) => self.handle_list(content, now_ms),
-            Progress::Replaced => self.next_poll_ms = Some(now_ms),
+            Progress::After(user) => self.request.ask(Command::roll_call(self.room, number, user), out),
+            Progress::Complete(content) => self.handle_list(content, cx),
+            Progress::Replaced => self.next_poll_ms = Some(cx.now_ms),
         }
     }
 
-    fn handle_list(&mut self, content: alarm::RollCall, now_ms: u64) {
-        let is_final =
-            !content.stale && self.asked_for.is_some_and(|alarm| alarm.number == content.number && !alarm.is_open());
+    fn handle_list(&mut self, content: alarm::RollCall, cx: Context<'_>) {
+        let now_ms = cx.now_ms;
+        let is_closed = |alarm: Alarm| alarm.number == content.number && !self.is_live(&alarm, cx.model);
+        let is_final = !content.stale && self.asked_for.is_some_and(is_closed);
         self.next_poll_ms = (!is_final).then_some(now_ms + POLL_MS);
         self.failure = None;
         // A server without a majority may know less than the list that is shown.
@@ -140,9 +162,9 @@ impl RollCall {
         }
     }
 
-    fn section_rows(&self, alarm: &Alarm, list: &List, model: &Model) -> Vec<Row> {
+    fn section_rows(&self, sections: [Section; 2], alarm: &Alarm, list: &List, model: &Model) -> Vec<Row> {
         let mut rows = Vec::new();
-        for (answer, heading) in SECTIONS {
+        for (answer, heading) in sections {
             let has_answer = |entry: &&RollCallEntry| AlarmAnswer::from_number(entry.answer) == answer;
             let people = Vec::from_iter(list.content.people.iter().filter(has_answer));
             if people.is_empty() {
@@ -166,17 +188,18 @@ impl RollCall {
             Some(AlarmAnswer::NeedsHelp) => {
                 Row::alert_entry(avatar, crate::model::shown_name(person), strings::NEEDS_HELP.tr())
             }
-            None if entry.unreachable && alarm.is_open() => {
+            None if entry.unreachable => {
                 Row::entry(avatar, crate::model::shown_name(person), strings::UNREACHABLE.tr())
             }
             Some(AlarmAnswer::Safe | AlarmAnswer::OnIt) | None => {
                 Row::entry(avatar, crate::model::shown_name(person), "")
             }
         };
-        let row = row.with_detail(strings::dotted([&format!("@{}", person.username), &*delay, &moderator]));
+        let helped = if entry.helped { strings::HAD_CALLED_FOR_HELP.tr() } else { "" };
+        let row = row.with_detail(strings::dotted([&format!("@{}", person.username), &*delay, &moderator, helped]));
 
         let is_moderator = rooms::joined(model, self.room).is_some_and(|room| room.role >= Role::Moderator);
-        if is_moderator && alarm.is_open() && alarm.mode == alarm::AlarmMode::RollCall.number() {
+        if is_moderator && self.is_live(alarm, model) && alarm.mode == alarm::AlarmMode::RollCall.number() {
             let needs_help = entry.answer == AlarmAnswer::NeedsHelp.number();
             let page = AnswerFor { room: self.room, number: alarm.number, person: person.clone(), needs_help };
             return row.on(Press::push(page));
@@ -193,11 +216,7 @@ impl Page for RollCall {
 
     fn lead(&self, cx: Context<'_>) -> Option<String> {
         let (_, List { content, .. }) = self.shown(cx.model)?;
-        let answered = strings::answered_count(content.count, content.total);
-        if content.needs_help == 0 {
-            return Some(answered);
-        }
-        Some(strings::dotted([&*answered, &strings::needs_help_count(content.needs_help)]))
+        Some(strings::roll_call_figures(content.count, content.total, content.needs_help))
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
@@ -216,23 +235,27 @@ impl Page for RollCall {
         }
         let raised = strings::raised_by(&cx.model.name(alarm.sender), &strings::day_and_time(alarm.time_ms));
         let save = Row::link(strings::SAVE_CSV.tr(), Self::press(Input::SaveCsv)).with_icon(Icon::Download);
-        let people = self.section_rows(&alarm, list, cx.model);
-        if alarm.is_open() {
-            let content = &list.content;
-            let unanswered = content.total.saturating_sub(content.count);
-            let is_incomplete = unanswered > 0 || content.needs_help > 0;
-            let warning = is_incomplete.then(|| strings::end_alarm_warning(unanswered, content.needs_help));
-            let label = if alarm.drill { strings::END_DRILL_ITEM.tr() } else { strings::END_ALARM_ITEM.tr() };
-            rows.push(end(self.room, &alarm).with_warning(warning).link(Icon::Check, label));
-            // The banner takes a part of a phone's screen, and the people who are missing need the rest.
-            rows.extend(people);
-            rows.push(Row::text(raised));
-            rows.push(save);
+        let open = self.section_rows(OPEN_SECTIONS, &alarm, list, cx.model);
+        let settled = self.section_rows(SETTLED_SECTIONS, &alarm, list, cx.model);
+        if self.is_live(&alarm, cx.model) {
+            // The banner takes a part of a phone's screen, and the people who are missing need the rest. Whoever ends the
+            // alarm has to pass them first.
+            rows.extend(open);
+            rows.push(end_link(self.room, &alarm, &list.content));
+            rows.extend(settled);
+            rows.extend([Row::text(raised), save]);
         } else {
-            let ended = strings::ended_at(&strings::day_and_time(alarm.ended_ms));
-            rows.push(Row::text(format!("{raised} {ended}")));
-            rows.push(save);
-            rows.extend(people);
+            let ending = if alarm.is_open() {
+                strings::CONTINUED_LATER.to_string()
+            } else {
+                strings::ended_at(&strings::day_and_time(alarm.ended_ms))
+            };
+            rows.extend([Row::text(format!("{raised} {ending}")), save]);
+            if !alarm.is_open() && rooms::joined(cx.model, self.room).is_some_and(|room| room.role == Role::Owner) {
+                rows.push(erase(self.room, alarm.number).link(Icon::Trash, strings::ERASE_ROLL_CALL_ITEM.tr()));
+            }
+            rows.extend(open);
+            rows.extend(settled);
         }
         Content::rows(rows)
     }
@@ -250,7 +273,7 @@ impl Page for RollCall {
             None => {}
         }
         match self.request.claim(reply)? {
-            Ok(Answer::RollCall(page)) => self.handle_page(*page, cx.now_ms, out),
+            Ok(Answer::RollCall(page)) => self.handle_page(*page, cx, out),
             outcome => {
                 self.failure = outcome.err().map(|failure| strings::failure(&failure));
                 self.next_poll_ms = Some(cx.now_ms + POLL_MS);
@@ -298,38 +321,24 @@ impl Update for RollCall {
     }
 }
 
-/// The page on which a moderator answers for a member. It holds the person, so the list may change below it.
-struct AnswerFor {
-    room: u64,
-    number: u64,
-    person: Person,
-    /// Whether the person needed help when the page was opened.
-    needs_help: bool,
+/// The link to the question of [`end`], which then says how many are not safe.
+fn end_link(room: u64, alarm: &Alarm, list: &alarm::RollCall) -> Row {
+    let unanswered = list.total.saturating_sub(list.count);
+    let is_incomplete = unanswered > 0 || list.needs_help > 0;
+    let warning = is_incomplete.then(|| strings::end_alarm_warning(unanswered, list.needs_help));
+    let label = if alarm.drill { strings::END_DRILL_ITEM.tr() } else { strings::END_ALARM_ITEM.tr() };
+    end(room, alarm).with_warning(warning).link(Icon::Check, label)
 }
 
-impl Page for AnswerFor {
-    fn title(&self, _: Context<'_>) -> String {
-        strings::ROLL_CALL.to_string()
-    }
-
-    fn describe(&self, cx: Context<'_>) -> Content {
-        let person = &self.person;
-        let portrait =
-            Row::new(RowKind::Portrait(Avatar::of_person(cx.model, person)), crate::model::shown_name(person));
-        let mut rows = vec![portrait.with_detail(format!("@{}", person.username))];
-        if self.needs_help {
-            let helped = Write::new(Command::mark_as_helped(self.room, self.number, person.user)).closing(1);
-            rows.extend([Row::warning(strings::HAS_ASKED_FOR_HELP.tr()), Row::button(strings::MARK_SAFE.tr(), helped)]);
-        } else {
-            let answer =
-                |answer| Write::new(Command::answer_alarm_for(self.room, self.number, person.user, answer)).closing(1);
-            let needs_help = Row::new(RowKind::Button { is_danger: true }, strings::MARK_NEEDS_HELP.tr());
-            rows.push(Row::button(strings::MARK_SAFE.tr(), answer(AlarmAnswer::Safe)));
-            rows.push(needs_help.on(answer(AlarmAnswer::NeedsHelp)));
-        }
-        rows.push(Row::text(strings::MARK_ABOUT.tr()));
-        Content::rows(rows)
-    }
+/// The question before a roll call is erased.
+fn erase(room: u64, number: u64) -> Confirm {
+    let label = strings::ERASE_ROLL_CALL.tr();
+    let change = move |_: Context<'_>, _: &mut Output| {
+        let write =
+            Write::new(Command::erase_roll_call(room, number)).with_purpose(strings::ERASE_ROLL_CALL_PURPOSE.tr());
+        Some(write.closing(2).reporting(strings::ROLL_CALL_ERASED.tr()).into())
+    };
+    Confirm::new(label, strings::ERASE_ROLL_CALL_QUESTION, label, change).dangerous()
 }
 
 /// The question before an alarm is ended.

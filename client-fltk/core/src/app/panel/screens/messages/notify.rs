@@ -46,11 +46,12 @@ impl Page for Notify {
             Row::new(RowKind::Choice(level == chosen), label.tr()).on(set(level, muted_until_ms))
         }));
         rows.push(Row::heading(strings::MUTE.tr()));
-        if cx.now_ms < muted_until_ms {
+        let now_ms = cx.model.cluster_time_ms(cx.now_ms);
+        if now_ms < muted_until_ms {
             rows.push(Row::statement(strings::muted_until(&strings::day_and_time(muted_until_ms))));
             rows.push(Row::link(strings::UNMUTE.tr(), set(chosen, 0)).with_icon(Icon::Bell));
         } else {
-            let mute_for = |hours| set(chosen, cx.now_ms + hours * HOUR_MS);
+            let mute_for = |hours| set(chosen, now_ms + hours * HOUR_MS);
             rows.extend(MUTES.map(|(label, hours)| Row::link(label.tr(), mute_for(hours)).with_icon(Icon::Muted)));
         }
         rows.extend(

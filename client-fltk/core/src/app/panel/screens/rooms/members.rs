@@ -312,8 +312,12 @@ pub(in crate::app::panel) fn leave(id: u64, model: &Model) -> Option<Confirm> {
             sentences.push(strings::LEAVE_PRIVATE_ROOM.to_string());
         }
         if room.role == Role::Owner {
-            sentences
-                .push(if has_others { strings::LEAVE_AS_OWNER } else { strings::LEAVE_AS_LAST_MEMBER }.to_string());
+            let consequence = match (has_others, room.settings.alarm_mode) {
+                (false, _) => strings::LEAVE_AS_LAST_MEMBER,
+                (true, 0) => strings::LEAVE_AS_OWNER,
+                (true, _) => strings::LEAVE_ALARM_ROOM_AS_OWNER,
+            };
+            sentences.push(consequence.to_string());
         }
         sentences.join(" ")
     });

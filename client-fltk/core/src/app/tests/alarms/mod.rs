@@ -1,5 +1,9 @@
 //! Alarms: ringing, answering, raising, and the roll call.
 
+mod alerts;
+mod ends;
+mod help;
+
 use std::assert_matches;
 
 use wire::limits::ALARM_RINGING_MS;
@@ -59,7 +63,7 @@ fn raised(role: Role, alarm: OwnedAlarm) -> Window {
 }
 
 fn is_roll_call(command: &Command) -> bool {
-    matches!(command.as_read(), Some(wire::v2::Request::RollCall(_)))
+    matches!(command.as_read(), Some(wire::v2::Request::RollCall(wanted)) if !wanted.needs_help)
 }
 
 fn page_of(people: &[(u64, u64)], more: bool) -> crate::app::Outcome {
@@ -290,11 +294,11 @@ fn roll_call_joins_its_pages_polls_and_says_when_it_is_stale() {
     let mut window = raised(Role::Moderator, alarm());
     window.input(Screen::RollCall(CHAT));
     window.answer(is_roll_call, page_of(&[(3, 1), (4, 0)], true)).answer(is_roll_call, page_of(&[(5, 2)], false));
-    assert_eq!(window.labels()[1..7], ["Needs help (1)", "U5", "No answer (1)", "U4", "Safe (1)", "U3"]);
+    assert_eq!(window.labels()[..7], ["Needs help (1)", "U5", "No answer (1)", "U4", "End alarm…", "Safe (1)", "U3"]);
 
     window.choose(strings::SAVE_CSV.tr());
     let Some(Cmd::SaveText { text, .. }) = window.cmds.first() else { panic!("nothing was saved") };
-    assert!(text.lines().nth(1).unwrap().ends_with(",U5,u5,needs_help,0,,,**Fire**"));
+    assert!(text.lines().nth(1).unwrap().ends_with(",U5,u5,needs_help,0,,,**Fire**,yes,"));
 
     assert!(window.wait(2_000).asked().into_iter().any(is_roll_call));
     assert!(window.wait(6_000).labels()[0].starts_with("No connection."));
@@ -335,7 +339,7 @@ fn csv_of_an_old_alarm_has_its_text() {
     let fetched = Answer::Messages { conversation: CHAT, messages, more: false, stale: false };
     window.answer(|command| *command == Command::message(CHAT, NUMBER), Ok(fetched));
     let Some(Cmd::SaveText { text, .. }) = window.cmds.first() else { panic!("nothing was saved") };
-    assert!(text.trim_end().ends_with(",Flood"));
+    assert!(text.contains(",Flood,"));
 }
 
 #[test]
@@ -381,13 +385,6 @@ fn alarm_from_before_a_restart_says_when_it_is_given_up() {
     let state = WriteState::Refused(Refusal { code: Code::AlarmTooLate, text: "too late".to_owned() });
     window.receive([Delta::WriteState { key: 1, seq: 0, state }, Delta::Dropped { key: 1 }]);
     assert_eq!((&*window.banner().text, &*window.banner().status), (strings::ALARM_NOT_SENT.tr(), "Too late."));
-}
-
-#[test]
-fn member_is_not_offered_to_replace_a_ringing_alarm() {
-    let mut window = raised(Role::Member, alarm());
-    window.open(CHAT).choose_in_menu(strings::RAISE_ALARM_ITEM.tr());
-    assert_eq!(window.labels(), [strings::ALREADY_RINGING.tr()]);
 }
 
 #[test]

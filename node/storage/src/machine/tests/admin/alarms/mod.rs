@@ -1,11 +1,17 @@
 //! Alarms: who may raise, answer and end one, the roll call, and whom an alarm is pushed to.
 
+mod alerts;
+mod duty;
+mod powers;
+mod roll_calls;
+
 use chat_state::alarm::{Alarm, AnswerCounts};
 use chat_state::features::{AnswerAlarm, PostWebhook, RaiseAlarm};
 use chat_state::op::Prepare as _;
 use chat_state::resolve::Chat;
 use wire::limits::{ALARM_RINGING_MS, RECENT_PASSWORD_MS};
-use wire::replication::command::{AlarmRefusal, RoomRefusal};
+use wire::replication::command::{AlarmRefusal, Command, RoomRefusal};
+use wire::replication::op::Auth;
 use wire::v2::alarm::AlarmAnswer::{self, NeedsHelp, OnIt, Safe};
 use wire::v2::alarm::AlarmMode::{self, FirstAnswer, RollCall};
 use wire::v2::item::MENTION_ALL;
@@ -14,7 +20,7 @@ use wire::v2::room::{Role, Room};
 
 use super::super::rooms::{PRIVATE, PUBLIC};
 use super::*;
-use crate::query::alarms::RollCallPage;
+use crate::query::roll_calls::RollCallPage;
 
 /// An administrator who owns the room.
 const HEAD: u64 = 1;
@@ -43,11 +49,11 @@ fn set_alarms(mode: Option<AlarmMode>) -> EncodedOp {
 }
 
 fn raise(text: &str) -> EncodedOp {
-    request::RaiseAlarm { conversation: ROOM, text, drill: false, seq: 0 }.prepare().unwrap()
+    request::RaiseAlarm { conversation: ROOM, text, drill: false, key: "", seq: 0 }.prepare().unwrap()
 }
 
 fn drill() -> EncodedOp {
-    request::RaiseAlarm { conversation: ROOM, text: "", drill: true, seq: 0 }.prepare().unwrap()
+    request::RaiseAlarm { conversation: ROOM, text: "", drill: true, key: "", seq: 0 }.prepare().unwrap()
 }
 
 fn answer(number: u64, answer: AlarmAnswer) -> EncodedOp {
@@ -65,6 +71,10 @@ fn end(number: u64) -> EncodedOp {
 
 fn not(why: AlarmRefusal) -> Outcome {
     refused(why.into())
+}
+
+fn mute() -> EncodedOp {
+    request::Notify { conversation: ROOM, notify: 2, until_ms: 0, seq: 0 }.prepare().unwrap()
 }
 
 impl Fixture {
@@ -89,13 +99,18 @@ impl Fixture {
     }
 
     fn roll_call(&self, user: u64) -> Result<RollCallPage, AlarmRefusal> {
-        self.reader().roll_call(user, ROOM, 0, 10).unwrap()
+        self.past_roll_call(user, 0)
+    }
+
+    fn past_roll_call(&self, user: u64, number: u64) -> Result<RollCallPage, AlarmRefusal> {
+        let wanted = request::ReadRollCall { conversation: ROOM, number, ..Default::default() };
+        self.reader().roll_call(user, &wanted, 10).unwrap()
     }
 
     /// The people of the roll call, each with their answer.
     fn answers(&self) -> Vec<(u64, Option<AlarmAnswer>)> {
         let entries = self.roll_call(HEAD).unwrap().entries;
-        entries.iter().map(|entry| (entry.person.user, entry.answer.map(|record| record.answer))).collect()
+        entries.iter().map(|entry| (entry.person.user, entry.attendance.answer)).collect()
     }
 
     /// The users who would get a push about the latest alarm now.
@@ -116,15 +131,43 @@ impl Fixture {
         );
     }
 
-    /// Posts as the webhook, and returns whether that has raised an alarm.
-    fn post_webhook(&mut self) -> bool {
-        self.post_webhook_with(WEBHOOK_DIGEST)
+    /// Posts as the webhook, and returns whether that rings.
+    fn post_webhook(&mut self, text: &str) -> bool {
+        self.post_webhook_with(WEBHOOK_DIGEST, text)
     }
 
-    fn post_webhook_with(&mut self, digest: [u8; 32]) -> bool {
-        let post = PostWebhook { digest, key: None, text: "-60 °C", mentions_all: false };
-        let Outcome::Posted { number, .. } = self.apply(anonymous(op(post))) else { panic!("the post was refused") };
+    fn post_webhook_with(&mut self, digest: [u8; 32], text: &str) -> bool {
+        let outcome = self.apply(anonymous(op(PostWebhook { digest, key: None, text, mentions_all: false })));
+        self.rings(outcome)
+    }
+
+    /// Whether the message with this outcome is the room's open alarm.
+    fn rings(&self, outcome: Outcome) -> bool {
+        let Outcome::Posted { number, .. } = outcome else { panic!("the post was refused: {outcome:?}") };
         self.open_alarm() == Some(number)
+    }
+
+    /// Adds a board to the room as a moderator.
+    fn add_board(&mut self) -> Board {
+        let device = 70;
+        let digest = &format!("{device:064x}");
+        self.accept(HEAD, request::Board { user: 0, username: "button", device, digest, seq: 0 }.prepare().unwrap());
+        let user = self.number("SELECT id FROM users WHERE name = 'button'");
+        self.accept(HEAD, ops::set_role(ROOM, &[user], Role::Member));
+        self.accept(HEAD, ops::set_role(ROOM, &[user], Role::Moderator));
+        Board { device, last_seq: 0 }
+    }
+}
+
+struct Board {
+    device: u64,
+    last_seq: u64,
+}
+
+impl Board {
+    fn write(&mut self, f: &mut Fixture, op: EncodedOp) -> Outcome {
+        self.last_seq += 1;
+        f.apply(op.command(Auth::Sequenced { device: self.device, seq: self.last_seq }))
     }
 }
 
@@ -161,7 +204,6 @@ fn roll_call_lists_each_answer_and_needs_no_password() {
     assert_eq!(f.pushed_to(), [ANN, BEN], "everybody else learns of the end");
     let notice = f.reader().message(ANN, ROOM, number + 1).unwrap();
     assert_eq!((notice.notice.unwrap().count, &*notice.text), (1, "3"));
-    assert_eq!(f.answers().len(), 3, "the roll call stays until the next alarm");
 }
 
 #[test]
@@ -184,9 +226,9 @@ fn moderator_answers_for_a_member_until_the_member_answers() {
     assert_eq!(f.write(ANN, answer_for(BEN, number, Safe)), refused(RoomRefusal::NeedsModerator.into()));
     assert_eq!(f.write(HEAD, answer_for(EVE, number, Safe)), not(AlarmRefusal::NotListed));
     f.accept(HEAD, answer_for(BEN, number, Safe));
-    assert_eq!(f.roll_call(HEAD).unwrap().entries[2].answered_by, HEAD);
+    assert_eq!(f.roll_call(HEAD).unwrap().entries[2].attendance.by, HEAD);
     f.accept(BEN, answer(number, NeedsHelp));
-    assert_eq!(f.roll_call(HEAD).unwrap().entries[2].answered_by, 0);
+    assert_eq!(f.roll_call(HEAD).unwrap().entries[2].attendance.by, 0);
 }
 
 #[test]
@@ -203,7 +245,6 @@ fn writes_for_an_earlier_alarm_never_affect_a_newer_one() {
 
 #[test]
 fn first_answer_ends_the_alarm_and_muted_members_are_off_duty() {
-    let mute = || request::Notify { conversation: ROOM, notify: 2, until_ms: 0, seq: 0 }.prepare().unwrap();
     let block = || request::Block { user: HEAD, on: true, seq: 0 }.prepare().unwrap();
     let mut f = alarm_room(PRIVATE, RollCall);
     f.accept(BEN, mute());
@@ -211,6 +252,7 @@ fn first_answer_ends_the_alarm_and_muted_members_are_off_duty() {
     f.raise(HEAD);
     assert_eq!(f.pushed_to(), [ANN, BEN]);
 
+    f.accept(HEAD, end(f.open_alarm().unwrap()));
     f.accept(HEAD, set_alarms(Some(FirstAnswer)));
     let number = f.raise(HEAD);
     assert_eq!(f.pushed_to(), [ANN]);
@@ -251,59 +293,13 @@ fn alarm_that_reaches_the_leader_late_is_refused() {
 }
 
 #[test]
-fn webhook_raises_one_alarm_until_its_cooldown_has_passed() {
-    let mut f = alarm_room(PRIVATE, FirstAnswer);
-    f.add_webhook();
-    assert_eq!((0..100).filter(|_| f.post_webhook()).count(), 1);
-    let number = f.open_alarm().unwrap();
-    assert_eq!(f.reader().message(ANN, ROOM, number).unwrap().details.references.mentions, [MENTION_ALL]);
-
-    f.accept(ANN, answer(number, OnIt));
-    f.wait(9 * MINUTE_MS);
-    assert!(!f.post_webhook());
-    f.wait(MINUTE_MS);
-    assert!(f.post_webhook());
-
-    f.wait(ALARM_RINGING_MS);
-    assert_eq!(f.pushed_to(), [0; 0]);
-    assert!(f.post_webhook(), "an alarm that nobody has answered is raised again");
-}
-
-#[test]
 fn drill_never_hides_a_real_alarm() {
     let mut f = alarm_room(PRIVATE, RollCall);
     f.add_webhook();
     f.accept(HEAD, drill());
     assert_eq!(f.reader().message(ANN, ROOM, f.open_alarm().unwrap()).unwrap().text, "[Drill] team");
-    assert!(f.post_webhook());
+    assert!(f.post_webhook("-60 °C"));
     assert_eq!(f.write(HEAD, drill()), not(AlarmRefusal::StillOpen));
-}
-
-#[test]
-fn removed_member_stops_ringing_and_a_new_one_is_not_missing() {
-    let mut f = alarm_room(PRIVATE, RollCall);
-    let number = f.raise(HEAD);
-    f.accept(HEAD, ops::set_role(ROOM, &[BEN], Role::Out));
-    f.accept(HEAD, ops::set_role(ROOM, &[EVE], Role::Member));
-    assert_eq!((f.pushed_to(), f.answers()), (vec![ANN], vec![(HEAD, None), (ANN, None)]));
-    assert_eq!(f.write(EVE, answer(number, Safe)), not(AlarmRefusal::NoAlarm));
-    assert_eq!(f.reader().summary(EVE, ROOM).unwrap().unwrap().room.unwrap().alarms.latest, None);
-}
-
-#[test]
-fn deleting_archiving_and_turning_off_end_the_alarm() {
-    let archive = |f: &Fixture| {
-        let changed = f.number("SELECT changed FROM rooms");
-        ops::configure(ROOM, Room { archived: true, changed, ..PRIVATE })
-    };
-    let delete = |f: &Fixture| ops::delete(Chat::Id(ROOM), Vec::from_iter(f.open_alarm()));
-    let turn_off = |_: &Fixture| set_alarms(None);
-    for write in [archive, delete, turn_off] {
-        let mut f = alarm_room(PRIVATE, RollCall);
-        f.raise(ANN);
-        f.accept(HEAD, write(&f));
-        assert_eq!(f.latest_alarm().unwrap().end.unwrap().by, HEAD);
-    }
 }
 
 #[test]
@@ -314,18 +310,6 @@ fn neither_new_settings_nor_clearing_the_view_hide_an_alarm() {
     f.accept(HEAD, ops::configure(ROOM, Room { topic: "from release 0.1.0", changed, ..PRIVATE }));
     assert_eq!(f.write(BEN, ops::clear(ROOM, number)), not(AlarmRefusal::StillOpen));
     assert_eq!((f.open_alarm(), f.pushed_to()), (Some(number), vec![HEAD, BEN]));
-}
-
-#[test]
-fn member_cannot_replace_a_ringing_alarm_that_they_could_not_end() {
-    let mut f = alarm_room(PRIVATE, RollCall);
-    f.accept(HEAD, drill());
-    f.raise(ANN);
-    assert_eq!(f.write(BEN, raise("All clear")), not(AlarmRefusal::AlreadyRinging));
-    f.raise(ANN);
-    f.raise(HEAD);
-    f.wait(ALARM_RINGING_MS);
-    f.raise(BEN);
 }
 
 #[test]
@@ -349,18 +333,6 @@ fn turning_on_alarms_never_arms_a_webhook_that_only_posts_announcements() {
     assert_eq!(f.write(HEAD, set_alarms(Some(RollCall))), not(AlarmRefusal::BotIsModerator));
     f.accept(HEAD, ops::demote(ROOM, &[f.number("SELECT id FROM users WHERE bot")]));
     f.accept(HEAD, set_alarms(Some(RollCall)));
-}
-
-#[test]
-fn new_webhooks_do_not_evade_the_rate_limit() {
-    let mut f = alarm_room(PRIVATE, RollCall);
-    let raised = [1, 2, 3, 4].map(|byte| {
-        f.add_webhook_with([byte; 32]);
-        let has_raised = f.post_webhook_with([byte; 32]);
-        f.accept(HEAD, end(f.latest_alarm().unwrap().number));
-        has_raised
-    });
-    assert_eq!(raised, [true, true, true, false]);
 }
 
 #[test]

@@ -19,11 +19,11 @@ const REFILL_MS: u64 = 60_000;
 
 /// A rate limit of one user.
 #[derive(Clone, Copy)]
-pub(super) enum RateLimit {
+pub(crate) enum RateLimit {
     Alarms,
     /// Drills have their own, so that they never use up that of real alarms.
     Drills,
-    /// All webhooks that the user has added to a room share one, because a new webhook has no cooldown yet.
+    /// Under the rules of release 0.2.0, all webhooks that the user has added to a room share one.
     Webhooks {
         room: u64,
     },
@@ -31,7 +31,7 @@ pub(super) enum RateLimit {
 
 impl RateLimit {
     /// Takes one alarm from this limit of `user`. Returns false if it has none left.
-    pub(super) fn take<S: State>(self, state: &mut S, at: Context, user: u64) -> Result<bool, S::Error> {
+    pub(crate) fn take<S: State>(self, state: &mut S, at: Context, user: u64) -> Result<bool, S::Error> {
         let (table, key) = match self {
             RateLimit::Alarms => (OF_USERS, 0),
             RateLimit::Drills => (OF_USERS, 1),
