@@ -3,7 +3,7 @@
     read-sensor | python alarm.py '#lab' 8
 
 Above the limit it raises an alarm in that alarm room, and adds the plot as a reply. When the temperature is back to
-normal, it ends the alarm.
+normal, it says so and ends the alarm. If other alerts are open too, a person has to end it.
 """
 
 from __future__ import annotations
@@ -57,6 +57,14 @@ def plot(readings: Sequence[float], limit: float) -> File:
     return File("temperature.png", png.getvalue())
 
 
+def end(alarm: AlarmRef) -> None:
+    try:
+        alarm.end()
+    except Refused as error:
+        # There are other alerts, about which this sensor knows nothing.
+        logging.warning("leaving the alarm to a person: %s", error)
+
+
 def watch(bot: Bot, room: int, limit: float) -> None:
     readings: deque[float] = deque(maxlen=120)
     alarm: AlarmRef | None = None
@@ -67,15 +75,15 @@ def watch(bot: Bot, room: int, limit: float) -> None:
                 alarm = bot.raise_alarm(room, f"The temperature is {value:.1f} °C. The limit is {limit:.1f} °C.")
                 bot.send(room, files=[plot(readings, limit)], reply_to=alarm.number)
             elif alarm and value <= limit - HYSTERESIS:
-                alarm.end()
+                end(alarm)
                 bot.send(room, f"✅ Back to {value:.1f} °C.", reply_to=alarm.number)
                 alarm = None
         except Timeout as error:
             # This is the place for a siren or a text message. The next reading causes another attempt.
             logging.error("the chat is unreachable: %s", error)
         except Refused as error:
-            # Somebody else's alarm is ringing, or has replaced this one. Later alarms must still work.
-            logging.error("cannot raise or end the alarm: %s", error)
+            # An alarm that was refused has alerted nobody, so the next reading causes another attempt.
+            logging.error("cannot raise the alarm or reply to it: %s", error)
             if value <= limit - HYSTERESIS:
                 alarm = None
 

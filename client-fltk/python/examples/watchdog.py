@@ -3,7 +3,8 @@
     python watchdog.py freezer-sensor '#readings' '#on-call' 600
 
 The sensor posts in the first room, and the alarm goes to the second, which must be an alarm room. The bot must be a
-member of both. The alarm is ended when the sensor posts again. Run this on another machine than the sensor.
+member of both. When the sensor posts again, the bot says so and ends the alarm. If other alerts are open too, a person
+has to end it. Run this on another machine than the sensor.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ import logging
 import sys
 import time
 
-from samira import AlarmRef, Bot, OutcomeUnknown, Refused, Timeout
+from samira import AlarmRef, Bot, OutcomeUnknown, Person, Refused, Timeout
 
 # The sensor's message must be among this many of the room's newest when the bot looks.
 MESSAGES_MAX = 100
@@ -25,11 +26,17 @@ def newest_number(bot: Bot, room: int, sensor: int) -> int:
     return max((message.number for message in messages if message.sender.id == sensor), default=0)
 
 
-def end(alarm: AlarmRef) -> None:
+def report_recovery(bot: Bot, alarm: AlarmRef, sensor: Person) -> None:
     try:
         alarm.end()
     except Refused as error:
-        logging.warning("cannot end the alarm: %s", error)
+        # There are other alerts, about which this bot knows nothing.
+        logging.warning("leaving the alarm to a person: %s", error)
+    try:
+        text = f"✅ {sensor.display_name} is reporting again."
+        bot.send(alarm.conversation, text, reply_to=alarm.number, mentions=[])
+    except Refused as error:
+        logging.warning("cannot report the recovery: %s", error)
 
 
 def watch(bot: Bot, name: str, readings: int, alarms: int, silence_s_max: float) -> None:
@@ -47,7 +54,7 @@ def watch(bot: Bot, name: str, readings: int, alarms: int, silence_s_max: float)
             number = newest_number(bot, readings, sensor.id)
             if number > heard_number:
                 if alarm:
-                    end(alarm)
+                    report_recovery(bot, alarm, sensor)
                     alarm = None
                 heard_at = time.monotonic()
                 heard_number = number
@@ -59,7 +66,7 @@ def watch(bot: Bot, name: str, readings: int, alarms: int, silence_s_max: float)
             logging.error("the chat is unreachable: %s", error)
             heard_at = time.monotonic()
         except Refused as error:
-            # Usually another alarm is ringing. The next check causes another attempt.
+            # An alarm that was refused has alerted nobody. The next check causes another attempt.
             logging.error("cannot watch the sensor or raise the alarm: %s", error)
 
 

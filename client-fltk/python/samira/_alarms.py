@@ -20,14 +20,17 @@ class RollCallEntry:
     delay_s: int | None
     # The id of the moderator who has answered for the person.
     answered_by: int | None
-    # Whether the person has not answered, is offline, and gets no pushes.
+    # Whether the person is offline, gets no pushes, and has given no answer of their own. A roll call that is over
+    # keeps the last state.
     is_unreachable: bool
+    # Whether the person needs help, or has needed it and is safe now.
+    called_for_help: bool = False
 
 
 class AlarmActions(Protocol):
     """What the methods of an alarm need from the bot."""
 
-    def alarm(self, to: int) -> Alarm | None: ...
+    def _fetch_alarm(self, alarm: AlarmRef) -> Alarm | None: ...
 
     def _change_alarm(self, alarm: AlarmRef, name: str, body: Json) -> None: ...
 
@@ -38,7 +41,7 @@ class AlarmActions(Protocol):
 class AlarmRef:
     """Names an alarm. `number` is that of its message.
 
-    Once a newer alarm has replaced it, `answer`, `end` and `roll_call` raise `Refused` with code 223.
+    A further alert joins an open alarm as an alarm with a number of its own.
     """
 
     conversation: int
@@ -50,23 +53,31 @@ class AlarmRef:
     ) -> None:
         """Answers the alarm. If the bot is a moderator, it can answer a roll call for a `person` or a user id.
 
-        Somebody who has asked for help is marked as safe only with `helped`.
+        Somebody who has asked for help is marked as safe only with `helped`. `ON_IT` covers no later alert. Once one
+        has joined, `SAFE` raises `Refused` with code 223, as any answer does after the end.
         """
         user = person.id if isinstance(person, Person) else person
         self._bot._change_alarm(self, "answer", {"answer": Answer(answer).value, "user": user or 0, "helped": helped})
 
     def end(self) -> None:
-        """Ends the alarm, unless it has ended already. The bot must have raised it, or be a moderator."""
+        """Ends the alarm, unless it has ended already. The bot must have raised it, or be a moderator.
+
+        Raises `Refused` with code 223 if there is a newer alarm, or if several alerts are open, which only a person can
+        end.
+        """
         self._bot._change_alarm(self, "end_alarm", {})
 
     def roll_call(self) -> list[RollCallEntry]:
-        """The people whom the alarm concerns, by user id. The bot must have raised it, or be a moderator."""
+        """The people whom the alarm concerns, by user id. The bot must have raised it, or be a moderator.
+
+        Only the newest alert's roll call takes answers. An older one raises `Refused` with code 223, unless the bot is
+        a moderator or it is the bot's own first-answer alarm.
+        """
         return self._bot._roll_call(self)
 
     def fetch(self) -> Alarm | None:
-        """The alarm as it is now, or `None` if a newer one has replaced it."""
-        latest = self._bot.alarm(self.conversation)
-        return latest if latest and latest.number == self.number else None
+        """The alarm as it is now, or `None` if it has ended and is not the room's latest."""
+        return self._bot._fetch_alarm(self)
 
 
 @dataclass(frozen=True)
@@ -87,6 +98,8 @@ class Alarm(AlarmRef):
     ended_by: Person | None
     # Whether `ended_by` has ended it by answering "I'm on it".
     ended_by_answer: bool
+    # The number of earlier alerts that are open with this one. It is 0 in the result of `past_alarms`.
+    earlier_alerts: int = 0
 
     @property
     def is_open(self) -> bool:

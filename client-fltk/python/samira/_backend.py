@@ -16,9 +16,9 @@ AT_SIGNS = ("@", "\N{FULLWIDTH COMMERCIAL AT}")
 
 # The requests that carry a sequence number (wire.md, section 12).
 IDEMPOTENT_WRITES = frozenset(
-    """accept administer alarm answer block board bot clear configure create delete edit end_alarm forward hide invite
-    mark_unread nickname notify pin pin_message quiet_hours react rename report send set_alarms set_meeting_url
-    set_picture set_policy set_role set_status view_limit webhook""".split()  # noqa: SIM905
+    """accept administer alarm answer block board bot clear configure create delete edit end_alarm erase_roll_call
+    forward hide invite mark_unread nickname notify pin pin_message quiet_hours react rename report send set_alarms
+    set_meeting_url set_picture set_policy set_role set_status view_limit webhook""".split()  # noqa: SIM905
 )
 
 # The writes that overtake all others, and the seconds after which an `alarm` is given up (wire.md, section 32).

@@ -118,6 +118,7 @@ class Bot(Client):
     def on_alarm(self) -> Callable[[AlarmHandler], AlarmHandler]:
         """Registers the handler for the start and the end of alarms, including the bot's own. Register it before `run`.
 
+        It runs for each alert, also one that joins an open alarm, and for the end once no alert of the room is open.
         The start of an alarm that has ended by its turn is skipped, because a late alarm is a false alarm.
         """
 
@@ -268,9 +269,9 @@ class Bot(Client):
     def _prepare_alarm(self, event: Event) -> Callable[[], object] | None:
         if not self._alarm_handlers:
             return None
-        alarm = self._latest_alarm(event.conversation, NEVER)
+        alarm = self._find_alarm(event.conversation, event.number, NEVER)
         # Whatever has superseded the event has an event of its own.
-        if alarm is None or alarm.number != event.number or alarm.is_open != event.on:
+        if alarm is None or alarm.is_open != event.on:
             return None
         return partial(self._alarm_handlers[0], alarm)
 

@@ -19,6 +19,7 @@ from ._deadline import Deadline
 from ._errors import AlarmNotSent, Error, Refused, Timeout
 from ._files import Attachment, File, caption, file_lines, upload
 from ._messages import AlarmMode, Answer, Conversation, Message, MessageRef, Person, person_of
+from ._open_alerts import earlier_alerts, is_earlier_alert
 from ._rooms import RoomNames, find_conversation, list_conversations
 from ._state import Event, Store
 from ._watchers import list_members
@@ -88,19 +89,27 @@ class Client:
         return MessageRef(sent.get("id", 0), sent.get("conversation", 0), sent.get("number", 0), bool(files), self)
 
     def raise_alarm(
-        self, to: str | int, text: str = "", *, drill: bool = False, timeout: float | None = None
+        self,
+        to: str | int,
+        text: str = "",
+        *,
+        drill: bool = False,
+        key: str | None = None,
+        timeout: float | None = None,
     ) -> AlarmRef:
         """Alerts the members of an alarm room, and waits until a majority has stored the alarm.
 
         `text` defaults to the room's name, and is cut to 500 bytes. Raises `AlarmNotSent` after 2 minutes or a shorter
-        timeout, and `Refused` if a real alarm is already ringing in the room.
+        timeout. If an alarm is open, this alert joins it and rings again, unless it is a repeat, which raises `Refused`
+        with code 221. A repeat has the `key` of an alert of this bot that is ringing or has ended in the last 10
+        minutes. Without a key, it has the text of one that is ringing.
         """
         deadline = self._deadline(timeout).within(ALARM_DELAY_S_MAX)
         # Refusing a long text would keep a program that quotes an error from alerting anybody.
         text = text.encode(errors="replace")[:ALARM_TEXT_BYTES_MAX].decode(errors="ignore")
 
         def make_body() -> Json:
-            return {"conversation": self._resolve(to, deadline), "text": text, "drill": drill}
+            return {"conversation": self._resolve(to, deadline), "text": text, "drill": drill, "key": key or ""}
 
         warning = threading.Timer(_ALARM_WARNING_S, log.warning, ["an alarm is not sent yet: warn people another way"])
         warning.start()
@@ -121,7 +130,24 @@ class Client:
         """The latest alarm of a room, open or ended. `None` if it has had none that the bot can see."""
         deadline = self._deadline()
         with self._explaining_lost_room(to):
-            return self._latest_alarm(self._resolve(to, deadline), deadline)
+            return self._find_alarm(self._resolve(to, deadline), None, deadline)
+
+    def past_alarms(self, to: str | int, *, limit: int = 20, before: int | None = None) -> list[Alarm]:
+        """The newest `limit` alarms and drills of a room with numbers below `before`, newest first.
+
+        The bot must be a moderator. Open alarms are included, and those whose roll call was erased are not.
+        """
+        deadline = self._deadline()
+        conversation = self._resolve(to, deadline)
+        with self._explaining_lost_room(to):
+            room_name = self._room_name(conversation, deadline) or ""
+        listed: list[Json] = []
+        page: Json = {"more": True}
+        while page.get("more") and len(listed) < limit:
+            below = listed[-1]["alarm"]["number"] if listed else before or 0
+            page = self._backend.request("roll_calls", {"conversation": conversation, "before": below}, deadline)
+            listed += page.get("roll_calls", [])
+        return self._alarms(conversation, room_name, listed[:limit], deadline)
 
     @contextmanager
     def typing(self, to: str | int) -> Iterator[None]:
@@ -280,40 +306,77 @@ class Client:
 
     def _roll_call(self, alarm: AlarmRef) -> list[RollCallEntry]:
         deadline = self._deadline()
+        body = {"conversation": alarm.conversation, "number": alarm.number}
+        replaced = Refused(codes.OUTDATED, "a newer alarm has replaced this one")
         entries: list[RollCallEntry] = []
         page: Json = {"more": True}
         while page.get("more"):
             after = entries[-1].person.id if entries else 0
-            page = self._backend.request("roll_call", {"conversation": alarm.conversation, "after": after}, deadline)
+            try:
+                page = self._backend.request("roll_call", {**body, "after": after}, deadline)
+            except Refused as error:
+                # A member loses the permission with the next alarm. Programs tell that case by the code 223.
+                if error.code == codes.NOT_ALLOWED and not self._is_latest(alarm, deadline):
+                    raise replaced from None
+                raise
+            # A server of release 0.2.0 ignores `number`.
             if page["number"] != alarm.number:
-                raise Refused(codes.OUTDATED, "a newer alarm has replaced this one")
+                raise replaced
             entries += map(_roll_call_entry, page.get("people", []))
         return entries
 
-    def _latest_alarm(self, conversation: int, deadline: Deadline) -> Alarm | None:
+    def _is_latest(self, alarm: AlarmRef, deadline: Deadline) -> bool:
+        room = self._summary(alarm.conversation, deadline).get("room", {})
+        return bool(room.get("alarm", {}).get("number") == alarm.number)
+
+    def _fetch_alarm(self, alarm: AlarmRef) -> Alarm | None:
+        return self._find_alarm(alarm.conversation, alarm.number, self._deadline())
+
+    def _find_alarm(self, conversation: int, number: int | None, deadline: Deadline) -> Alarm | None:
+        """The latest alarm of a room. With a `number`, that alarm if it is the latest or an open alert before it."""
         room = self._summary(conversation, deadline).get("room", {})
         item = room.get("alarm")
         if item is None:
             return None
-        message = self._item(conversation, item["number"], deadline) or {}
-        people = self._people((item[key] for key in ("sender", "by") if key in item), deadline)
-        is_drill = item.get("drill", False)
-        return Alarm(
-            conversation=conversation,
-            number=item["number"],
-            room_name=room["name"],
-            text=message.get("text", "").removeprefix(prefix(is_drill)),
-            sender=people[item["sender"]],
-            is_mine=item["sender"] == self._backend.user(deadline),
-            time=_time(item["time_ms"]),
-            mode=AlarmMode(item["mode"]),
-            is_silent=item.get("silent", False),
-            is_drill=is_drill,
-            ended_at=_time(item["ended_ms"]) if "ended_ms" in item else None,
-            ended_by=people[item["by"]] if "by" in item else None,
-            ended_by_answer=item.get("answered", False),
-            _bot=self,
-        )
+        if number is None or number == item["number"]:
+            message = self._item(conversation, item["number"], deadline) or {}
+        elif is_earlier_alert(item, number) and (found := self._item(conversation, number, deadline)):
+            message = found
+            later = 1 + len(earlier_alerts(self._backend, conversation, item, number, deadline))
+            # The mode and the silence are those of the newest alert, which stands for all that are open.
+            own = {key: message[key] for key in ("number", "sender", "time_ms")}
+            item = {**item, **own, "earlier": max(item["earlier"] - later, 0)}
+        else:
+            return None
+        listed = {"alarm": item, "text": message.get("text", "")}
+        return self._alarms(conversation, room["name"], [listed], deadline)[0]
+
+    def _alarms(self, conversation: int, room_name: str, listed: list[Json], deadline: Deadline) -> list[Alarm]:
+        """Each of `listed` has the item `alarm`, and the `text` of its message."""
+        users = (one["alarm"][key] for one in listed for key in ("sender", "by") if key in one["alarm"])
+        people = self._people(users, deadline)
+
+        def convert(item: Json, text: str) -> Alarm:
+            is_drill = item.get("drill", False)
+            return Alarm(
+                conversation=conversation,
+                number=item["number"],
+                room_name=room_name,
+                text=text.removeprefix(prefix(is_drill)),
+                sender=people[item["sender"]],
+                is_mine=item["sender"] == self._backend.user(deadline),
+                time=_time(item["time_ms"]),
+                mode=AlarmMode(item["mode"]),
+                is_silent=item.get("silent", False),
+                is_drill=is_drill,
+                ended_at=_time(item["ended_ms"]) if "ended_ms" in item else None,
+                ended_by=people[item["by"]] if "by" in item else None,
+                ended_by_answer=item.get("answered", False),
+                earlier_alerts=item.get("earlier", 0),
+                _bot=self,
+            )
+
+        return [convert(one["alarm"], one.get("text", "")) for one in listed]
 
     def _write(self, name: str, target: str | int, make_body: Callable[[], Json], deadline: Deadline) -> Json:
         # The idempotency key omits the content, which may differ when a handler runs again after a crash.
@@ -441,6 +504,7 @@ def _roll_call_entry(item: Json) -> RollCallEntry:
         delay_s=item.get("delay_s", 0) if has_answered else None,
         answered_by=item.get("by"),
         is_unreachable=item.get("unreachable", False),
+        called_for_help=item.get("helped", False) or item.get("answer") == Answer.NEEDS_HELP,
     )
 
 

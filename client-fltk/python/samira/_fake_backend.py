@@ -1,7 +1,7 @@
 """A `Backend` in memory, for `samira.testing`. It answers the requests that the methods of `Bot` make.
 
 It refuses what a server would refuse most often: an invalid text or file, an unknown recipient, a missing message, and
-a change of somebody else's message. The bot is an ordinary member of every room, but may manage its alarms.
+a change of somebody else's message. The bot is an ordinary member of every room, except for the rules of alarms.
 """
 
 from __future__ import annotations
@@ -25,6 +25,8 @@ from ._fake_alarms import FakeAlarms
 _TEXT_BYTES_MAX = 65536
 _FILES_MAX = 10
 _MENTIONS_MAX = 32
+_ALERTS_PER_REPLY_MAX = 10
+_EVERYBODY = 0
 _REACTIONS_PER_USER_MAX = 5
 _CONTROL_CHARACTER = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\ud800-\udfff]")
 _AT = "".join(AT_SIGNS)
@@ -48,9 +50,9 @@ class Chat:
     id: int
     name: str | None
     members: list[int]
+    alarms: FakeAlarms
     messages: dict[int, Stored] = field(default_factory=dict)
     last_number: int = 0
-    alarms: FakeAlarms = field(default_factory=FakeAlarms)
 
 
 class FakeBackend:
@@ -75,12 +77,14 @@ class FakeBackend:
             "members": self._members,
             "mentions": self._mentions,
             "open": self._open,
+            "open_alerts": self._open_alerts,
             "people": lambda body: {"people": [self._people[user] for user in body["users"] if user in self._people]},
             "pin_message": self._pin,
             "react": lambda body: self.react(self.me, body),
             "roll_call": self._roll_call,
+            "roll_calls": self._roll_calls,
             "search": self._search,
-            "send": lambda body: self.send(self.me, body),
+            "send": self._send_as_bot,
             "typing": lambda _: {},
         }
 
@@ -127,12 +131,15 @@ class FakeBackend:
         self._people.setdefault(user, {"user": user, "username": username})
         return user
 
+    def has_person(self, username: str) -> bool:
+        return self._find_person(username) is not None
+
     def chat(self, name: str | None, members: list[int]) -> Chat:
         """The room with this name, or else the direct conversation of these members. It is created if necessary."""
         for chat in self.chats.values():
             if chat.name == name and (name is not None or set(chat.members) == set(members)):
                 return chat
-        chat = Chat(next(self._ids), name, list(dict.fromkeys(members)))
+        chat = Chat(next(self._ids), name, list(dict.fromkeys(members)), FakeAlarms(self.me))
         self.chats[chat.id] = chat
         return chat
 
@@ -172,10 +179,10 @@ class FakeBackend:
     def raise_alarm(self, user: int, body: Json) -> Json:
         chat = self._joined(body)
         is_drill = body.get("drill", False)
-        chat.alarms.check_raise(is_bot=user == self.me, is_drill=is_drill)
+        key = chat.alarms.check_raise(user, body, chat.members, _now_ms())
         text = prefix(is_drill) + (body.get("text", "").strip() or chat.name or "")
-        sent = self.send(user, {"conversation": chat.id, "text": text, "mentions": [0]})
-        chat.alarms.start(chat.messages[sent["number"]].item, is_drill)
+        sent = self.send(user, {"conversation": chat.id, "text": text, "mentions": [_EVERYBODY]})
+        chat.alarms.start(chat.messages[sent["number"]].item, chat.members, key, is_drill=is_drill)
         return sent
 
     def answer(self, user: int, body: Json) -> Json:
@@ -184,11 +191,31 @@ class FakeBackend:
     def end_alarm(self, user: int, body: Json) -> Json:
         return self._joined(body).alarms.end(user, body, _now_ms())
 
-    def _roll_call(self, body: Json) -> Json:
+    def _send_as_bot(self, body: Json) -> Json:
         chat = self._joined(body)
-        users = sorted(user for user in chat.members if user != self.me)
-        people = [{"person": self._people[user], **chat.alarms.answers.get(user, {})} for user in users]
-        return {"number": chat.alarms.current()["number"], "people": people}
+        if not chat.alarms.check_message(body, chat.members, _now_ms()):
+            return self.send(self.me, body)
+        mentions = [_EVERYBODY, *body.get("mentions", [])][:_MENTIONS_MAX]
+        sent = self.send(self.me, {**body, "mentions": mentions})
+        chat.alarms.start(chat.messages[sent["number"]].item, chat.members, body["text"], is_drill=False)
+        return sent
+
+    def _open_alerts(self, body: Json) -> Json:
+        chat = self._joined(body)
+        numbers = chat.alarms.open_numbers()[::-1][:_ALERTS_PER_REPLY_MAX]
+        return {"messages": [self._item(chat, chat.messages[number]) for number in numbers if number in chat.messages]}
+
+    def _roll_call(self, body: Json) -> Json:
+        alarms = self._joined(body).alarms
+        number = body.get("number") or alarms.latest()["number"]
+        lines = alarms.roll_call(number)
+        return {"number": number, "people": [{"person": self._people[user], **lines[user]} for user in sorted(lines)]}
+
+    def _roll_calls(self, body: Json) -> Json:
+        chat = self._joined(body)
+        texts = {number: stored.item["text"] for number, stored in chat.messages.items()}
+        alarms = chat.alarms.past(body.get("before", 0))
+        return {"roll_calls": [{"alarm": alarm, "text": texts.get(alarm["number"], "")} for alarm in alarms]}
 
     def _set_text(self, chat: Chat, stored: Stored, body: Json, file_lines: list[str]) -> None:
         text = body["text"]
@@ -212,8 +239,11 @@ class FakeBackend:
         return {}
 
     def _delete(self, body: Json) -> Json:
-        messages = self._joined(body).messages
+        chat = self._joined(body)
+        messages = chat.messages
         numbers = [self._own(body, number).item["number"] for number in body["numbers"] if number in messages]
+        if set(numbers).intersection(chat.alarms.open_numbers()):
+            raise Refused(codes.NOT_ALLOWED, "this room has an open alarm, which must be ended first")
         for number in numbers:
             del messages[number]
         return {"count": len(numbers)}
@@ -245,7 +275,7 @@ class FakeBackend:
             if user is not None and user in chat.members:
                 users.append(user)
             elif chat.name is not None and name.lower() in _WORDS_FOR_ALL:
-                users.append(0)
+                users.append(_EVERYBODY)
             else:
                 unreached.append(sign + name)
         return {"mentions": users, "unreached": unreached}

@@ -16,6 +16,7 @@ from ._backend import Backend, Json
 from ._concurrent import run_all
 from ._deadline import NEVER, Deadline
 from ._errors import NO_SUCH_CONVERSATION, NO_SUCH_MESSAGE, Refused
+from ._open_alerts import earlier_alerts
 from ._rooms import find_conversation
 from ._state import Batch, Event, Kind, Store
 
@@ -111,7 +112,7 @@ class MembershipWatcher(Watcher):
 
 
 class AlarmWatcher(Watcher):
-    """The snapshot of a room is the number of its latest alarm, or 0, and whether that has ended."""
+    """The snapshot of a room is the highest number of its alarms, or 0, and whether all of them have ended."""
 
     kind = Kind.ALARM
 
@@ -138,13 +139,31 @@ class AlarmWatcher(Watcher):
         alarm = summary["room"].get("alarm", {})
         number = alarm.get("number", 0)
         has_ended = "ended_ms" in alarm
+        known_number, had_ended = known or (0, False)
+        if has_ended and number < known_number and not had_ended:
+            return self._find_end_of_earlier_alert(room, known_number, batch)
         # The first snapshots can be newer than the reply to `sync` that follows them.
         if known is not None and [number, has_ended] <= known:
             return []
         batch.set_snapshot(self.kind, room, _WHOLE, [number, has_ended])
         if not alarm or (has_ended and known is None):
             return []
-        return [Event(self.kind, room, number=number, on=not has_ended)]
+        earlier: list[int] = []
+        with _unless_gone():
+            earlier = earlier_alerts(self._backend, room, alarm, known_number, NEVER)
+        return [Event(self.kind, room, number=alert, on=not has_ended) for alert in [*earlier, number]]
+
+    def _find_end_of_earlier_alert(self, room: int, known_number: int, batch: Batch) -> list[Event]:
+        """An answer covers no alert that was hidden from its sender, so an earlier alert can be the last to end.
+
+        An outdated reply to `sync` looks the same, so this reads the room again.
+        """
+        summary = find_conversation(self._backend, room, NEVER) or {}
+        alarm = summary.get("room", {}).get("alarm", {})
+        if "ended_ms" not in alarm or alarm["number"] >= known_number:
+            return []
+        batch.set_snapshot(self.kind, room, _WHOLE, [known_number, True])
+        return [Event(self.kind, room, number=alarm["number"], on=False)]
 
 
 class ReactionWatcher(Watcher):

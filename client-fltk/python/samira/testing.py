@@ -64,9 +64,15 @@ class FakeBot(Bot):
                 chat.members.append(user)
         return chat.id
 
-    def set_alarms(self, room: str, mode: AlarmMode | None, *, silent: bool = False) -> None:
-        """Makes a room an alarm room, or with `None` an ordinary one. Its earlier alarms are forgotten."""
-        self._room(room).alarms = FakeAlarms(mode, silent)
+    def set_alarms(
+        self, room: str, mode: AlarmMode | None, *, silent: bool = False, moderator: bool | None = None
+    ) -> None:
+        """Makes a room an alarm room, or with `None` an ordinary one. Its earlier alarms are forgotten.
+
+        `moderator` says whether the rules of alarms treat the bot as a moderator or as a member. Without it, the bot is
+        a member that may manage the latest alarm, whoever has raised it.
+        """
+        self._room(room).alarms = FakeAlarms(self._fake.me, mode, silent, moderator)
 
     def receive(
         self,
@@ -124,7 +130,13 @@ class FakeBot(Bot):
         return self._deliver(Event(Kind.ALARM, conversation, number=sent["number"]), user)
 
     def receive_answer(self, answer: Answer = Answer.ON_IT, *, room: str, sender: str = "ann") -> list[Message]:
-        """`sender` answers the room's alarm. A handler runs only if that ends it."""
+        """`sender` answers the room's newest alert. A handler runs only if that ends the alarm.
+
+        Somebody who has joined after the alert cannot answer it. A person whom no method has named before counts as an
+        earlier member.
+        """
+        if not self._fake.has_person(sender):
+            self._room(room).alarms.add_to_roll_calls(self._fake.person(sender))
         return self._receive_change(self._fake.answer, {"answer": answer}, room, sender)
 
     def receive_alarm_end(self, *, room: str, sender: str = "ann") -> list[Message]:
@@ -151,10 +163,11 @@ class FakeBot(Bot):
         """Applies `change` to a room's latest alarm, and runs the handler if that has ended it."""
         user = self._fake.person(sender)
         conversation = self.add_room(room, sender)
-        alarm = self._room(room).alarms.current()
+        alarms = self._room(room).alarms
+        alarm = alarms.latest()
         was_open = "ended_ms" not in alarm
         change(user, {**body, "conversation": conversation, "number": alarm["number"]})
-        if not (was_open and "ended_ms" in alarm):
+        if not (was_open and "ended_ms" in alarms.latest()):
             return []
         return self._deliver(Event(Kind.ALARM, conversation, number=alarm["number"], on=False), user)
 

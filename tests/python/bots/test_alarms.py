@@ -34,8 +34,7 @@ class Alarms(LabTest):
 
         bot.raise_alarm("#lab")
         self.assertIsNone(drill.fetch())
-        for call in (drill.end, drill.roll_call):
-            self.assertRaisesRegex(samira.Refused, "error 223", call)
+        self.assertRaisesRegex(samira.Refused, "error 223", drill.end)
 
     def test_the_handler_sees_starts_and_ends_but_no_late_start(self):
         seen = queue.Queue()

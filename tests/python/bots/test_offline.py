@@ -1,16 +1,20 @@
 """What needs no cluster: the fake, the programs of the manual on it, and the table of writes."""
 
+import io
 import os
 import queue
 import re
+import runpy
 import subprocess
 import sys
 import tempfile
 import threading
+import time
 import unittest
 from pathlib import Path
 from unittest import mock
 
+from alarm_rules import AlarmRules
 from lab import EXAMPLES, ROOT, main
 
 import samira
@@ -158,7 +162,7 @@ class Fake(unittest.TestCase):
         seen = []
         bot.on_alarm()(seen.append)
         bot.receive_alarm(room="lab")
-        self.assertRaises(samira.Refused, bot.raise_alarm, "#lab")
+        self.assertRaises(samira.Refused, bot.raise_alarm, "#lab", drill=True)
         self.assertRaises(samira.Refused, seen[0].answer, Answer.SAFE)
         bot.receive_answer(room="lab", sender="bob")
         started, ended = seen
@@ -177,6 +181,98 @@ class Fake(unittest.TestCase):
         bot.set_reachable(False)
         self.assertRaises(samira.Timeout, bot.send, room, "hello", timeout=60)
         self.assertRaises(AssertionError, bot.send, room, "hello")
+
+
+class FakeAlarms(AlarmRules, unittest.TestCase):
+    """The rules that test_alerts.py checks on a server, and those that depend on the time."""
+
+    def setUp(self):
+        self.sensor = FakeBot()
+        self.lab = self.sensor.add_room("lab", "ann", "bob")
+
+    def prepare(self, mode, *, moderator=False):
+        self.sensor.set_alarms("lab", mode, moderator=moderator)
+        return self.sensor
+
+    def bob_raises(self, text):
+        self.sensor.receive_alarm(text, room="lab", sender="bob")
+
+    def bob_answers(self, answer):
+        self.sensor.receive_answer(answer, room="lab", sender="bob")
+
+    def bob_leaves(self):
+        self.sensor.receive_membership("bob", "lab", joined=False)
+
+    def add_latecomer(self):
+        self.sensor.add_room("lab", "cy")
+        return self.sensor.add_person("cy")
+
+    def room_with_only_the_bot(self):
+        self.sensor.set_alarms("empty", AlarmMode.ROLL_CALL)
+        return "#empty"
+
+    def minutes_later(self, minutes):
+        return mock.patch("time.time_ns", return_value=time.time_ns() + minutes * 60 * 10**9)
+
+    def test_a_key_rings_again_ten_minutes_after_the_end(self):
+        bot = self.prepare(AlarmMode.FIRST_ANSWER)
+        bot.raise_alarm(self.lab, key="freezer").end()
+        with self.minutes_later(9):
+            self.check_refused(221, bot.raise_alarm, self.lab, key="freezer")
+        with self.minutes_later(10):
+            bot.raise_alarm(self.lab, key="freezer")
+
+    def test_a_repeat_rings_once_a_roll_call_has_stopped_ringing(self):
+        bot = self.prepare(AlarmMode.ROLL_CALL)
+        bot.raise_alarm(self.lab)
+        with self.minutes_later(30):
+            self.assertEqual(bot.raise_alarm(self.lab).fetch().earlier_alerts, 1)
+
+    def test_a_latecomer_cannot_answer(self):
+        self.prepare(AlarmMode.ROLL_CALL).raise_alarm(self.lab)
+        self.add_latecomer()
+        self.check_refused(221, self.sensor.receive_answer, Answer.SAFE, room="lab", sender="cy")
+
+    def test_the_watchdog_reports_the_recovery_if_it_may_not_end_the_alarm(self):
+        bot = self.prepare(AlarmMode.FIRST_ANSWER)
+        bot.add_room("readings", "freezer")
+
+        def checks():
+            yield
+            self.bob_raises("Smoke")
+            bot.receive("4.0", room="readings", sender="freezer")
+            yield
+            raise KeyboardInterrupt
+
+        steps = checks()
+        with mock.patch("time.sleep", lambda _: next(steps)), self.assertRaises(KeyboardInterrupt):
+            self.run_example("watchdog.py", "freezer", "#readings", "#lab", "-1")
+        silence, _, recovery, *_ = bot.history(self.lab)
+        self.assertEqual((recovery.text, recovery.reply_to), ("✅ freezer is reporting again.", silence.number))
+        self.assertTrue(bot.alarm(self.lab).is_open)
+
+    def test_the_sensor_reports_the_recovery_if_it_may_not_end_the_alarm(self):
+        bot = self.prepare(AlarmMode.FIRST_ANSWER)
+        self.bob_raises("Smoke")
+        # The lints run this file without Pillow.
+        pillow = mock.Mock()
+        pillow.Image.new().save = lambda file, _: file.write(b"a plot")
+        with (
+            mock.patch.dict(sys.modules, PIL=pillow),
+            mock.patch("samira._files.preview_of", return_value={}),
+            mock.patch.object(sys, "stdin", io.StringIO("9\n7\n")),
+        ):
+            self.run_example("alarm.py", "#lab", "8")
+        self.assertEqual(bot.history(self.lab)[-1].text, "✅ Back to 7.0 °C.")
+        self.assertTrue(bot.alarm(self.lab).is_open)
+
+    def run_example(self, name, *arguments):
+        with (
+            mock.patch("samira.Bot", return_value=self.sensor),
+            mock.patch.object(FakeBot, "close"),
+            mock.patch.object(sys, "argv", [name, *arguments]),
+        ):
+            runpy.run_path(str(EXAMPLES / name))
 
 
 main()
