@@ -91,6 +91,9 @@ void samira_closed(samira_device *device);
 
 /* Queues a text for a conversation or, if that is 0, for a user name. */
 uint32_t samira_send(samira_device *device, uint64_t conversation, const char *name, const char *text);
+/* Queues an alarm for an alarm room. It counts as a message, and ends in SAMIRA_SENT with that room only if it rings. One that
+ * cannot ring ends in SAMIRA_REFUSED. The text has at most 500 bytes; an empty one stands for the room's name. */
+uint32_t samira_raise_alarm(samira_device *device, uint64_t room, const char *text);
 /* Queues a request to join a public room. It counts as a message, and ends in SAMIRA_SENT or SAMIRA_REFUSED. */
 uint32_t samira_join(samira_device *device, uint64_t room);
 /* After SAMIRA_MESSAGE, if there is no space for the answer: this message comes again when the queued ones are answered. */

@@ -89,6 +89,8 @@ pub fn react(device: &mut Device<'_>, event: Event) {
         Event::Fetched if device.is_idle() => device.sleep(),
         #[cfg(feature = "rooms")]
         Event::OutcomeUnknown(_) => _ = black_box(device.join(black_box(1))),
+        #[cfg(feature = "rooms")]
+        Event::Lost(_) => _ = black_box(device.raise_alarm(black_box(1), black_box("help"))),
         Event::Revoked => device.wake(),
         Event::Refused(_) => device.handle_closed(),
         _ => {}

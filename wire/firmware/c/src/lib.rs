@@ -164,6 +164,13 @@ unsafe extern "C" fn samira_send(
 }
 
 #[unsafe(no_mangle)]
+unsafe extern "C" fn samira_raise_alarm(device: &mut Device, room: u64, text: *const c_char) -> u32 {
+    // SAFETY: the text ends with a zero.
+    let Ok(text) = unsafe { CStr::from_ptr(text) }.to_str() else { return BAD_TEXT };
+    result(device.raise_alarm(room, text))
+}
+
+#[unsafe(no_mangle)]
 extern "C" fn samira_join(device: &mut Device, room: u64) -> u32 {
     result(device.join(room))
 }

@@ -18,7 +18,7 @@ pub const JOURNAL: Range<u32> = 0..32 * 1024;
 #[derive(Clone, Copy)]
 pub struct Rooms {
     pub ordinary: u64,
-    /// The room of button A. Any message of the board raises an alarm there, so nothing else may be posted to it.
+    /// The room in which button A raises an alarm. Nothing else is posted there: any message of a moderator board rings.
     pub alarm: Option<u64>,
 }
 

@@ -1,5 +1,5 @@
 //! Chat firmware for the BBC micro:bit v1 (docs/user/microbit.md). It posts to a room when a button is pressed, scrolls
-//! the messages that it receives, and answers `ping`. If it has an alarm room, button A posts there.
+//! the messages that it receives, and answers `ping`. If it has an alarm room, button A raises an alarm there.
 //!
 //! The main loop blocks while it encrypts, transmits and stores. Work with a deadline is therefore done in interrupt
 //! handlers: [`serial`] has the highest priority, then [`panel`].
@@ -83,7 +83,7 @@ fn main() -> ! {
 
 fn handle_press(device: &mut Sealed<'_>, rooms: Rooms, button: Button) {
     if let (Button::A, Some(alarm_room)) = (button, rooms.alarm) {
-        let is_queued = device.send(To::Conversation(alarm_room), "The alarm button was pressed").is_ok();
+        let is_queued = device.raise_alarm(alarm_room, "The alarm button was pressed").is_ok();
         return panel::scroll_now(if is_queued { "!" } else { "FULL" });
     }
     let (label, text) = match button {
@@ -103,7 +103,7 @@ fn send_ordinary(device: &mut Sealed<'_>, rooms: Rooms, conversation: u64, text:
 
 fn handle_message(device: &mut Sealed<'_>, rooms: Rooms) {
     let Message { conversation, number, text, .. } = device.message();
-    // In the alarm room, the answer would raise an alarm.
+    // If the board is a moderator of the alarm room, an answer there would raise an alarm.
     let needs_answer = text.trim_ascii().eq_ignore_ascii_case("ping") && rooms.alarm != Some(conversation);
     if needs_answer && send_ordinary(device, rooms, conversation, "pong").is_err() {
         return device.postpone();
@@ -121,6 +121,7 @@ fn handle_event(device: &mut Sealed<'_>, rooms: Rooms, event: Event, posts: &mut
         Event::Message => handle_message(device, rooms),
         Event::Sent { conversation: conversation @ 1.., number } => {
             if rooms.alarm == Some(conversation) {
+                // The board sends only alarms there, and one that cannot ring is refused.
                 // "SENT" would be the end of "NOT SENT".
                 panel::scroll_now("OK");
             }

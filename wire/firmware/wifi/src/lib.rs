@@ -1,5 +1,5 @@
 //! A thermometer with a button. It reports to a room, posts at each press, and answers `ping`. If it has an
-//! alarm room, the button posts there.
+//! alarm room, the button raises an alarm there.
 //!
 //! [`run`] is the same on every chip. `esp32c3/` starts it on Wi-Fi, and `host/` on a TAP device of Linux. docs/embedded.md is
 //! the guide.
@@ -45,14 +45,21 @@ pub async fn run(
             Either3::First(Err(failure)) => error!("{failure}; nothing is sent until it works again"),
             Either3::Second(()) => {
                 info!("the button was pressed");
-                let to = To::Conversation(settings.alarm_room.unwrap_or(room));
-                warn_if_not_queued("a press", client.send(to, "The button was pressed."));
+                warn_if_not_queued("a press", queue_press(client, settings));
             }
             Either3::Third(()) => {
                 next_reading = Instant::now() + settings.interval;
                 warn_if_not_queued("a reading", report(client, room, thermometer()));
             }
         }
+    }
+}
+
+fn queue_press(device: &mut Device<'_>, settings: &Settings<'_>) -> Result<(), Refusal> {
+    const TEXT: &str = "The button was pressed.";
+    match settings.alarm_room {
+        Some(alarm_room) => device.raise_alarm(alarm_room, TEXT),
+        None => device.send(To::Conversation(settings.room), TEXT),
     }
 }
 
@@ -78,7 +85,7 @@ fn answer(device: &mut Device<'_>, settings: &Settings<'_>) {
     let conversation = message.conversation;
     let number = message.number;
     let is_ping = message.text.trim().eq_ignore_ascii_case("ping");
-    // In the alarm room, the answer would raise an alarm.
+    // If the board is a moderator of the alarm room, an answer there would raise an alarm.
     let needs_answer = is_ping && settings.alarm_room != Some(conversation);
     if needs_answer && send_ordinary(device, conversation, "pong").is_err() {
         // The message is delivered again once the queue has drained.
@@ -94,6 +101,20 @@ fn warn_if_not_queued(what: &str, result: Result<(), Refusal>) {
     }
 }
 
+fn log_refusal(settings: &Settings<'_>, code: u16) {
+    match Code::from_number(code) {
+        Code::NoSuchConversation | Code::NotAllowed => {
+            warn!("a message was refused and dropped; check that this account may post in `room` and `alarm_room`");
+        }
+        Code::NumberTaken => warn!("a message was refused and dropped, because another board uses the same key"),
+        _ => warn!("a message was refused with code {code}, and dropped"),
+    }
+    // The event does not say what was refused, and the queue may be older than this start.
+    if settings.alarm_room.is_some() {
+        error!("if that was a press, it has raised no alarm");
+    }
+}
+
 fn log_event(device: &Device<'_>, settings: &Settings<'_>, event: Event) {
     match event {
         Event::Connect { .. } => {
@@ -104,16 +125,10 @@ fn log_event(device: &Device<'_>, settings: &Settings<'_>, event: Event) {
         Event::Online => info!("online"),
         Event::Sent { number: 0, .. } => {}
         Event::Sent { conversation, number } if settings.alarm_room == Some(conversation) => {
-            info!("the press was stored in the alarm room, as message {number}");
+            info!("the alarm is ringing, as message {number}");
         }
         Event::Sent { number, .. } => info!("stored as message {number}"),
-        Event::Refused(code) => match Code::from_number(code) {
-            Code::NoSuchConversation | Code::NotAllowed => {
-                warn!("a message was refused and dropped; check that this account may post in `room` and `alarm_room`");
-            }
-            Code::NumberTaken => warn!("a message was refused and dropped, because another board uses the same key"),
-            _ => warn!("a message was refused with code {code}, and dropped"),
-        },
+        Event::Refused(code) => log_refusal(settings, code),
         Event::OutcomeUnknown(count) => warn!("dropped {count} messages that may have been stored already"),
         Event::Lost(Loss::NoNetwork) => warn!("no network: there is no link or no IP address"),
         Event::Lost(Loss::Unreachable) => warn!("the server is unreachable, or its name was not found"),

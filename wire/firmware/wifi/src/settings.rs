@@ -21,8 +21,8 @@ pub struct Settings<'a> {
     pub servers: &'a str,
     /// Id of the room that the board reports to.
     pub room: u64,
-    /// Id of the room that the button posts to, in place of `room`. Any message of the board raises an alarm there, so
-    /// nothing else may be posted to it.
+    /// Id of the room in which the button raises an alarm, instead of posting to `room`. Nothing else is posted there,
+    /// because any message of a board that is a moderator rings.
     pub alarm_room: Option<u64>,
     /// Time between two readings.
     pub interval: Duration,
@@ -78,7 +78,7 @@ impl<'a> Settings<'a> {
             key,
             servers: lines.required("servers", Some)?,
             room,
-            // With one room for both, each reading would raise an alarm.
+            // With one room for both, each reading of a moderator would raise an alarm.
             alarm_room: lines.optional("alarm_room", |text| parse_id(text).filter(|&id| id != room))?,
             interval: Duration::from_secs(interval_s.unwrap_or(INTERVAL_DEFAULT_S).into()),
             wifi: lines.value("wifi").unwrap_or_default(),
