@@ -23,7 +23,8 @@ use wire::v2::code::Remedy;
 
 use super::client::Client;
 use crate::service::webhooks::{Post, Rejection, Webhooks};
-use crate::slack::webhook;
+use crate::slack::alert::Declaration;
+use crate::slack::webhook::{self, Parsed};
 
 /// Bytes of a body. Senders often repeat their text as a fallback, and form encoding can triple it.
 const BODY_BYTES_MAX: usize = 256 << 10;
@@ -91,7 +92,7 @@ async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<R
     let from = client.address.ip().into();
     let webhook = server.webhooks.find(digest, from).await?;
 
-    let (text, mention_of_all) = {
+    let Parsed { text, mention_of_all, alert } = {
         let body = server.read(webhook.user, body).await;
         server.webhooks.charge(webhook.user, body.as_ref().map_or(BODY_BYTES_MAX, Bytes::len))?;
         let body = body?;
@@ -99,7 +100,9 @@ async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<R
             .map_err(|error| Failure::new(StatusCode::BAD_REQUEST, error.to_string()))?
     };
     let key = head.headers.get("idempotency-key").filter(|key| !key.is_empty()).map(|key| Sha256::digest(key).into());
-    let unreached = server.webhooks.post(webhook, &Post { digest, key, text: &text, mention_of_all, from }).await?;
+    let alert = Declaration::new(&head.headers, head.uri.query().unwrap_or_default()).alert(alert);
+    let post = Post { digest, key, text: &text, mention_of_all, alert, from };
+    let unreached = server.webhooks.post(webhook, &post).await?;
     let warning = (!unreached.is_empty()).then(|| [(UNREACHED_HEADER, unreached_header(&unreached))]);
     Ok((warning, "ok").into_response())
 }

@@ -1,13 +1,14 @@
 //! Posts the messages of incoming webhooks. `http/webhooks.rs` reads their requests.
 
-use chat_state::features::{PostWebhook, PostWebhookWithMentions};
+use chat_state::alert::Alert;
+use chat_state::features::{PostWebhook, PostWebhookAlert, PostWebhookWithMentions};
 use chat_state::op::EncodedOp;
 use chat_state::room::Webhook;
 use chat_state::state::Lookup as _;
 use markup::format::MENTION_SIGNS;
 use markup::mentions::Mentions;
 use wire::limits::MENTIONS_MAX;
-use wire::replication::command::{Outcome, Refusal};
+use wire::replication::command::{AlarmRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::v2::Code;
 use wire::v2::item::MENTION_ALL;
@@ -23,6 +24,9 @@ use node_consensus::raft::io::read::Freshness;
 /// Bytes of a body that cost one unit of the rate limit on requests.
 const BODY_BYTES_PER_REQUEST: usize = 4 << 10;
 
+/// Milliseconds after which a sender should retry an alert that found too many others open. One answer can end them all.
+const TOO_MANY_ALERTS_RETRY_MS: u64 = 10_000;
+
 /// The service, for the HTTP server.
 #[derive(Debug)]
 pub struct Webhooks(pub(super) Backend<RealCluster>);
@@ -35,6 +39,8 @@ pub(crate) struct Post<'a> {
     pub(crate) key: Option<[u8; 32]>,
     pub(crate) text: &'a str,
     pub(crate) mention_of_all: MentionOfAll,
+    /// What it reports. Without that, an alarm room identifies it by its text.
+    pub(crate) alert: Option<Alert>,
     /// Network of the sender.
     pub(crate) from: Network,
 }
@@ -88,10 +94,11 @@ impl Webhooks {
         people.sort_unstable();
 
         let post = PostWebhook { digest: request.digest, key: request.key, text: request.text, mentions_all };
-        let op = if people.is_empty() {
-            EncodedOp::new(&post)
-        } else {
-            EncodedOp::new(&PostWebhookWithMentions { post, people })
+        let message = PostWebhookWithMentions { post, people };
+        let op = match request.alert.clone() {
+            Some(alert) => EncodedOp::new(&PostWebhookAlert { message, alert }),
+            None if message.people.is_empty() => EncodedOp::new(&message.post),
+            None => EncodedOp::new(&message),
         };
 
         let mut admitted = self.0.admit(webhook.user, op.cost());
@@ -105,6 +112,10 @@ impl Webhooks {
             Outcome::Refused(Refusal::NoSuchUser) => return Err(unknown()),
             Outcome::Refused(Refusal::NumberTaken) => {
                 return Err(Rejection::new(Code::NumberTaken, "this Idempotency-Key was used for another message"));
+            }
+            Outcome::Refused(refusal @ Refusal::Alarm(AlarmRefusal::TooManyAlerts)) => {
+                let text = Rejection::from(&refusal).text;
+                return Err(Rejection { code: Code::TooManyRequests, text, retry_ms: TOO_MANY_ALERTS_RETRY_MS });
             }
             Outcome::Refused(refusal) => return Err(Rejection::from(&refusal)),
             Outcome::Posted { reach, .. } => self.0.rate_limits.reached(webhook.user, request.text.len(), reach),

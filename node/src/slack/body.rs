@@ -173,6 +173,15 @@ impl Form {
             return Ok(Body { files: self.files, ..body });
         }
 
+        // Uptime Kuma can send its JSON as the only field of a multipart form.
+        if let [Field { name, value }] = &self.fields[..]
+            && name == "data"
+            && let Ok(body) = parse_leniently(value)
+            && body.payload.get("heartbeat").is_some()
+        {
+            return Ok(Body { files: self.files, ..body });
+        }
+
         let mut object = Map::new();
         for Field { name, value } in self.fields {
             if LIST_KEYS.contains(&name.as_str()) && value.trim_start().starts_with(['[', '{']) {

@@ -4,10 +4,12 @@
 //!
 //! * [`body`]: reads the body of a webhook request, which is JSON, a form or plain text.
 //! * [`webhook`]: turns that body into one message.
+//! * [`alert`]: derives what the request reports to an alarm room.
 //! * [`payload`], [`blocks`], [`rich_text`]: flatten a message of Slack with its attachments and blocks.
 //! * [`markup`], [`emoji`]: convert Slack's mrkdwn and Mattermost's Markdown.
 //! * [`compose`]: writes our formatting, and checks it with the parser of the clients.
 
+pub(crate) mod alert;
 mod blocks;
 mod body;
 mod compose;

@@ -15,6 +15,9 @@ use super::markup::{Converter, Directory, link};
 const BLOCKS_WITHOUT_TEXT: [&str; 8] =
     ["actions", "call", "context_actions", "divider", "file", "image", "input", "video"];
 
+/// What [`dot`] returns for green.
+pub(super) const GREEN_DOT: &str = "🟢";
+
 /// A message in our formatting.
 pub(crate) struct Message<'d> {
     pub(crate) text: String,
@@ -45,11 +48,11 @@ pub(super) fn dot(colour: &str) -> &'static str {
     match &*colour.to_lowercase() {
         "danger" | "red" => "🔴",
         "warning" | "yellow" | "orange" => "🟡",
-        "good" | "green" => "🟢",
+        "good" | "green" => GREEN_DOT,
         // The hue is below 20 degrees.
         _ if is_warm && green.saturating_sub(blue) < (red - blue) / 3 => "🔴",
         _ if is_warm => "🟡",
-        _ if green.saturating_sub(red) > 20 && green > blue => "🟢",
+        _ if green.saturating_sub(red) > 20 && green > blue => GREEN_DOT,
         _ if blue.saturating_sub(red) > 40 => "🔵",
         _ => "",
     }

@@ -8,7 +8,7 @@ use wire::v2::item::MENTION_ALL;
 
 use super::markup::{Converter, Directory, replace_mentions};
 use super::payload::dot;
-use super::webhook::{MentionOfAll, parse};
+use super::webhook::{MentionOfAll, Parsed, parse};
 
 struct Ann;
 
@@ -27,7 +27,14 @@ fn check_mrkdwn(mrkdwn: &str, text: &str, mentions: &[u64]) {
 /// The text that a webhook posts for a body.
 #[track_caller]
 fn posted(body: &str) -> String {
-    parse(body.as_bytes(), "").unwrap().0
+    parse(body.as_bytes(), "").unwrap().text
+}
+
+/// The text for a body, and what it says about mentioning everybody.
+#[track_caller]
+fn with_mention(body: &str) -> (String, MentionOfAll) {
+    let Parsed { text, mention_of_all, .. } = parse(body.as_bytes(), "").unwrap();
+    (text, mention_of_all)
 }
 
 #[track_caller]
@@ -288,7 +295,7 @@ fn rich_text_keeps_its_styles_and_structure() {
     ]);
     let payload = rich_text(json!([section(json!([text("text", "List:\n")])), {"elements": parts}]));
     let expected = "List:\n  3. a\n  4. b\n> c\n> \n> d\n````sh\n```\n&amp; http://a/'@channel\n````";
-    assert_eq!(parse(payload.to_string().as_bytes(), "").unwrap(), (expected.into(), MentionOfAll::ByText));
+    assert_eq!(with_mention(&payload.to_string()), (expected.into(), MentionOfAll::ByText));
 }
 
 #[test]
@@ -300,12 +307,12 @@ fn mentions_notify_wherever_they_stand() {
         json!({"text": "@channel\r\n\x07\x1b[1;31mdown\x1b[0m", "link_names": 1}),
         json!({"content": "@everyone\ndown"}),
     ] {
-        assert_eq!(parse(payload.to_string().as_bytes(), "").unwrap(), ("@all\ndown".into(), MentionOfAll::Tagged));
+        assert_eq!(with_mention(&payload.to_string()), ("@all\ndown".into(), MentionOfAll::Tagged));
     }
     check(json!({"text": "<@ann>", "blocks": section}), "@ann\ndown");
     for allowed in [json!({"parse": []}), json!({}), json!({"users": ["1"]})] {
         let body = json!({"content": "@everyone", "allowed_mentions": allowed}).to_string();
-        assert_eq!(parse(body.as_bytes(), "").unwrap(), ("@everyone".into(), MentionOfAll::Forbidden));
+        assert_eq!(with_mention(&body), ("@everyone".into(), MentionOfAll::Forbidden));
     }
 }
 
@@ -314,7 +321,7 @@ fn fullwidth_sign_is_treated_like_an_ordinary_one() {
     check(json!({"text": "hello", "username": "＠all"}), "`＠all`: hello");
     check(json!({"text": "＠ann", "blocks": [{"type": "section", "text": text("mrkdwn", "down")}]}), "＠ann\ndown");
     let relayed = json!({"content": "＠everyone", "allowed_mentions": {}}).to_string();
-    assert_eq!(parse(relayed.as_bytes(), "").unwrap(), ("＠everyone".into(), MentionOfAll::Forbidden));
+    assert_eq!(with_mention(&relayed), ("＠everyone".into(), MentionOfAll::Forbidden));
     assert_eq!(replace_mentions("＠ann @ann a＠ann", |_| Some("ann-2")), "＠ann-2 @ann-2 a＠ann");
 }
 
@@ -447,7 +454,7 @@ fn plain_text_is_posted_as_it_was_sent() {
     ] {
         assert_eq!(posted(body), body);
     }
-    assert_eq!(parse(b"failed\r\n", "Backup").unwrap().0, "**Backup**\nfailed");
+    assert_eq!(parse(b"failed\r\n", "Backup").unwrap().text, "**Backup**\nfailed");
 }
 
 #[test]
@@ -496,7 +503,7 @@ proptest! {
         let blocks = json!([self::text("markdown", &text), {"type": "rich_text", "elements": [styled(&text, "code")]}]);
         let payload = json!({"text": text, "username": text, "attachments": [{"title": text, "text": text, "blocks": blocks}]});
         for body in [payload.to_string(), json!({"other": text}).to_string(), text] {
-            if let Ok((text, _)) = parse(body.as_bytes(), "") {
+            if let Ok(Parsed { text, .. }) = parse(body.as_bytes(), "") {
                 prop_assert_eq!(wire::text::check(&text), Ok(()));
             }
         }

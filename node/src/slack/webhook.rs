@@ -1,11 +1,13 @@
 //! Turns the body of a webhook request into one message. docs/user/webhooks.md lists what is shown.
 
+use chat_state::alert::Alert;
 use markup::format::MENTION_SIGNS;
 use serde_json::{Map, Value};
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 use wire::text::{is_control, is_direction};
 use wire::v2::item::MENTION_ALL;
 
+use super::alert::{self, alertmanager::Group};
 use super::body::{self, Body, BodyError, MESSAGE_KEYS};
 use super::compose::{bold, code_block, inline_code};
 use super::emoji;
@@ -41,23 +43,40 @@ pub(crate) enum MentionOfAll {
     Forbidden,
 }
 
+/// What the body of a webhook request posts.
+#[derive(Debug)]
+pub(crate) struct Parsed {
+    /// A valid message text.
+    pub(crate) text: String,
+    pub(crate) mention_of_all: MentionOfAll,
+    /// What the body reports, if it has the format of a known monitor.
+    pub(crate) alert: Option<Alert>,
+}
+
 /// Converts the body of a webhook request into a valid message text. `title` comes from a header,
 /// and is empty if there is none.
 ///
 /// # Errors
 /// The body is malformed JSON, is not text, or has nothing to show.
-pub(crate) fn parse(body: &[u8], title: &str) -> Result<(String, MentionOfAll), BodyError> {
+pub(crate) fn parse(body: &[u8], title: &str) -> Result<Parsed, BodyError> {
     let Body { payload, json, files } = body::parse(body)?;
     let mut message = Message::new(&());
     add_content(&mut message, &payload);
 
     let is_known_format = !printable(&message.text).trim().is_empty();
+    let group = Group::parse(&payload);
     if is_known_format {
         // Some scripts tell an alarm from its end only by the icon.
         let icon = text_of(&payload["icon_emoji"]);
         message.insert_prefix(0, emoji::by_name(icon.trim_matches(':')).unwrap_or(icon));
         let titles = TITLE_KEYS.iter().map(|&key| text_of(&payload[key])).filter(|title| !title.is_empty());
         titles.rev().for_each(|title| message.text.insert_str(0, &format!("{}\n", bold(title))));
+        if let Some(group) = group.filter(Group::has_default_text) {
+            message.text.insert_str(0, &format!("{}\n\n", group.headlines()));
+        }
+    } else if let Some(group) = group {
+        message.text.clear();
+        group.add_to(&mut message);
     } else if has_content(&payload) {
         message.text.clear();
         message.line(&json_block(&json));
@@ -92,7 +111,7 @@ pub(crate) fn parse(body: &[u8], title: &str) -> Result<(String, MentionOfAll), 
     } else {
         MentionOfAll::ByText
     };
-    Ok((text, mention_of_all))
+    Ok(Parsed { text, mention_of_all, alert: alert::infer(&payload) })
 }
 
 /// Adds what the payload has in the formats that are known. It adds nothing for any other payload.

@@ -5,14 +5,31 @@ use harness::cluster::Cluster;
 use harness::v2_client::Client;
 use harness::{alarms, rooms, wait_for};
 use wire::device::{Event, Key, To};
-use wire::limits::{ALARM_TEXT_BYTES_MAX, TOPIC_BYTES_MAX};
+use wire::limits::{ALARM_TEXT_BYTES_MAX, OPEN_ALERTS_MAX, TOPIC_BYTES_MAX};
 use wire::v2::alarm::{Alarm, AlarmAnswer, AlarmMode};
 use wire::v2::room::Role;
 
 use crate::boards::plug;
 use crate::chat_binary::{Terminal, signed_up};
 use crate::chat_rooms::column;
-use crate::webhooks::{Alertmanager, post};
+use crate::webhooks::{Alertmanager, post, response_to_post, texts};
+
+const FREEZER_1_DOWN: &str = r#"{"heartbeat": {"monitorID": 1, "status": 0}, "monitor": {"id": 1, "name": "Freezer 1"},
+    "msg": "[Freezer 1] [🔴 Down] timeout"}"#;
+const FREEZER_2_DOWN: &str = r#"{"heartbeat": {"monitorID": 2, "status": 0}, "monitor": {"id": 2, "name": "Freezer 2"},
+    "msg": "[Freezer 2] [🔴 Down] timeout"}"#;
+const FREEZER_1_UP: &str = r#"{"heartbeat": {"monitorID": 1, "status": 1}, "monitor": {"id": 1, "name": "Freezer 1"},
+    "msg": "[Freezer 1] [✅ Up] 200 - OK"}"#;
+
+const ALERTMANAGER_FIRING: &str = r#"{"receiver": "samira", "status": "firing", "alerts": [{"status": "firing",
+    "labels": {"alertname": "FreezerWarm", "instance": "sensor-2.lab.example.org:9100",
+    "job": "freezers", "severity": "critical"}, "annotations": {"summary": "Freezer 2 is at -41 °C"},
+    "startsAt": "2027-01-09T03:00:00Z", "endsAt": "0001-01-01T00:00:00Z", "generatorURL": "",
+    "fingerprint": "0123456789abcdef"}], "groupLabels": {"alertname": "FreezerWarm"},
+    "commonLabels": {"alertname": "FreezerWarm", "instance": "sensor-2.lab.example.org:9100",
+    "job": "freezers", "severity": "critical"}, "commonAnnotations": {"summary": "Freezer 2 is at -41 °C"},
+    "externalURL": "http://alerts.example.org", "version": "4",
+    "groupKey": "{}:{alertname=\"FreezerWarm\"}", "truncatedAlerts": 0}"#;
 
 /// One node with the first-answer room "lab", to which ann has added a webhook.
 struct Lab {
@@ -51,6 +68,33 @@ impl Lab {
         post(&self.cluster.nodes[0], &self.url, "X: y", body).0
     }
 
+    /// Posts with this query and header, and returns whether that has raised an alarm.
+    #[track_caller]
+    fn rings_with(&mut self, query: &str, header: &str, body: &str) -> bool {
+        let before = self.alarm_number();
+        assert_eq!(post(&self.cluster.nodes[0], &format!("{}{query}", self.url), header, body), (200, "ok".into()));
+        self.alarm_number() != before
+    }
+
+    #[track_caller]
+    fn rings(&mut self, body: &str) -> bool {
+        self.rings_with("", "X: y", body)
+    }
+
+    fn alarm_number(&mut self) -> Option<u64> {
+        self.alarm().map(|alarm| alarm.number)
+    }
+
+    /// Waits until the room has `count` messages, and returns the text of the last one.
+    fn wait_for_message(&self, count: usize) -> String {
+        wait_for("a message", || texts(&self.ann).into_iter().nth(count - 1))
+    }
+
+    fn answer_latest(&mut self) {
+        let alarm = self.alarm().unwrap();
+        self.answer(alarm);
+    }
+
     fn alarm(&mut self) -> Option<Alarm> {
         alarms::latest(&mut self.root, self.room).unwrap()
     }
@@ -80,17 +124,135 @@ fn hundred_posts_of_a_webhook_raise_one_alarm_even_if_it_is_answered_among_them(
 }
 
 #[test]
+fn repeat_of_a_monitor_is_quiet_and_its_second_fault_rings() {
+    let mut lab = Lab::start();
+    assert!(lab.rings(FREEZER_1_DOWN));
+    lab.answer_latest();
+    assert!(!lab.rings(FREEZER_1_DOWN));
+    assert!(!lab.rings(&FREEZER_1_DOWN.replace("timeout", "connection refused")));
+    assert!(lab.rings(FREEZER_2_DOWN));
+    assert!(lab.alarm().unwrap().is_open());
+}
+
+#[test]
+fn recovery_is_a_message_that_ends_no_alarm_and_lets_the_fault_ring_again() {
+    let mut lab = Lab::start();
+    assert!(!lab.rings(FREEZER_1_UP));
+    assert_eq!(texts(&lab.ann), ["[Freezer 1] [✅ Up] 200 - OK"]);
+    assert!(lab.rings(FREEZER_1_DOWN));
+    assert!(lab.rings(FREEZER_2_DOWN));
+
+    assert!(!lab.rings(FREEZER_1_UP));
+    assert!(lab.alarm().unwrap().is_open());
+    lab.answer_latest();
+    assert!(!lab.rings(FREEZER_2_DOWN));
+    assert!(lab.rings(FREEZER_1_DOWN));
+}
+
+#[test]
+fn alarm_in_the_format_of_alertmanager_begins_with_its_name_and_summary() {
+    let mut lab = Lab::start();
+    assert!(lab.rings(ALERTMANAGER_FIRING));
+    let text = lab.wait_for_message(1);
+    assert!(text.starts_with("**FreezerWarm**: Freezer 2 is at -41 °C\n"), "{text}");
+    assert!(!lab.rings(&ALERTMANAGER_FIRING.replace("-41", "-40")));
+    assert!(!lab.rings(&ALERTMANAGER_FIRING.replace("firing", "resolved")));
+}
+
+#[test]
+fn sender_names_its_fault_and_its_status_in_headers_or_in_the_query() {
+    let mut lab = Lab::start();
+    assert!(lab.rings_with("", "Alert-Key: freezer 1", "-41 °C"));
+    assert!(!lab.rings_with("?alert-key=freezer+1", "X: y", "@ann -40 °C"));
+    assert!(lab.rings_with("?alert-key=freezer+2", "X: y", "-41 °C"));
+
+    assert!(!lab.rings_with("?alert-key=freezer+1", "Alert-Status: resolved", "-80 °C"));
+    assert!(!lab.rings_with("", "Alert-Key: freezer 2", "-41 °C"));
+    assert!(lab.rings_with("", "Alert-Key: freezer 1", "-41 °C"));
+
+    assert!(!lab.rings_with("?alert-status=resolved", "X: y", "All is well"));
+    assert!(lab.rings_with("", "Alert-Key: freezer 2", "-41 °C"));
+    assert!(lab.rings_with("?alert-status=worse", "Alert-Key: freezer 2", "-41 °C"));
+}
+
+#[test]
+fn every_press_of_a_button_rings_but_not_its_retry() {
+    let mut lab = Lab::start();
+    assert!(lab.rings_with("", "Alert-Status: pressed", "Help in room 4"));
+    lab.answer_latest();
+    assert!(lab.rings_with("?alert-status=pressed", "Idempotency-Key: 1", "Help in room 4"));
+    assert!(!lab.rings_with("?alert-status=pressed", "Idempotency-Key: 1", "Help in room 4"));
+    assert!(lab.rings_with("?alert-status=pressed", "Idempotency-Key: 2", "Help in room 4"));
+}
+
+#[test]
+fn first_alert_of_each_of_five_webhooks_rings() {
+    let mut lab = Lab::start();
+    for name in ["A", "B", "C", "D", "E"] {
+        lab.ann.chat(&["room", "webhook", "lab", name]).done().trim().clone_into(&mut lab.url);
+        assert!(lab.rings(FREEZER_1_DOWN), "{name}");
+        lab.answer_latest();
+    }
+}
+
+#[test]
+fn alert_beyond_the_limit_of_open_ones_gets_429_and_rings_when_it_is_retried() {
+    let mut lab = Lab::start();
+    for number in 0..OPEN_ALERTS_MAX {
+        assert_eq!(lab.post(&format!("Freezer {number} is warm")), 200);
+    }
+    let refused = response_to_post(&lab.cluster.nodes[0], &lab.url, "Idempotency-Key: 1", "Fire");
+    assert_eq!((refused.status, refused.header("retry-after")), (429, Some("10")));
+    assert!(!lab.rings(FREEZER_1_UP));
+    lab.answer_latest();
+    assert!(lab.rings_with("", "Idempotency-Key: 1", "Fire"));
+}
+
+/// Lets an alert fire, resolve and fire again. Returns the first two messages.
+fn fire_resolve_and_fire_again(lab: &mut Lab, alertmanager: &Alertmanager) -> [String; 2] {
+    alertmanager.alert("FreezerWarm", &[]);
+    let firing = lab.wait_for_message(1);
+    let first = lab.alarm().unwrap();
+    lab.answer(first);
+
+    alertmanager.resolve("FreezerWarm", &[]);
+    let resolved = lab.wait_for_message(2);
+    assert_eq!(lab.alarm_number(), Some(first.number));
+
+    alertmanager.alert("FreezerWarm", &[]);
+    lab.wait_for_message(3);
+    assert!(lab.alarm().unwrap().is_open());
+    [firing, resolved]
+}
+
+#[test]
 #[ignore = "third-party"]
-fn alertmanager_raises_an_alarm_and_its_resolution_raises_no_other() {
+fn alertmanager_rings_for_each_fault_and_not_for_its_resolution_in_the_format_of_slack() {
+    let mut lab = Lab::start();
+    let alertmanager = Alertmanager::with_slack_receiver(&lab.cluster, &lab.url);
+    let [_, resolved] = fire_resolve_and_fire_again(&mut lab, &alertmanager);
+    assert!(resolved.contains("[RESOLVED]"), "{resolved}");
+}
+
+#[test]
+#[ignore = "third-party"]
+fn alertmanager_rings_for_each_fault_and_not_for_its_resolution_in_its_own_format() {
     let mut lab = Lab::start();
     let alertmanager = Alertmanager::start(&lab.cluster, &lab.url);
-    alertmanager.alert("FreezerWarm", &[]);
-    let alarm = wait_for("the alarm", || lab.alarm());
-    lab.answer(alarm);
+    let [firing, resolved] = fire_resolve_and_fire_again(&mut lab, &alertmanager);
+    assert!(firing.starts_with("**FreezerWarm**: Freezer 2 is above -70 C\n"), "{firing}");
+    assert!(resolved.starts_with("🟢 Resolved: **FreezerWarm**"), "{resolved}");
 
-    alertmanager.alert("FreezerWarm", &["--start=2020-01-01T00:00:00Z", "--end=2020-01-02T00:00:00Z"]);
-    harness::wait_until("the resolution", || lab.ann.chat(&["history", "#lab"]).done().contains("RESOLVED"));
-    assert_eq!(lab.alarm().unwrap().number, alarm.number);
+    // A second alert of the same group rings. Its end does not, although the first one still fires.
+    lab.answer_latest();
+    alertmanager.alert("FreezerWarm", &["shelf=top"]);
+    let both = lab.wait_for_message(4);
+    assert!(both.starts_with("**FreezerWarm**: Freezer 2 is above -70 C (`shelf=top`)\n"), "{both}");
+    assert!(lab.alarm().unwrap().is_open());
+    lab.answer_latest();
+    alertmanager.resolve("FreezerWarm", &["shelf=top"]);
+    lab.wait_for_message(5);
+    assert!(!lab.alarm().unwrap().is_open());
 }
 
 #[test]
@@ -111,13 +273,17 @@ fn webhook_raises_an_alarm_although_its_creator_is_over_quota() {
 fn webhook_raises_an_alarm_although_it_has_used_up_its_rate_limit() {
     let mut lab = Lab::start();
     lab.restart_with(["--write-rate", "1,1/m"]);
-    // While a person's alarm is ringing, the posts are only messages. They are too long for the exemption.
-    alarms::raise(&mut lab.root, lab.room, "Smoke").unwrap();
-    wait_for("the limit", || (lab.post(&"x".repeat(9000)) == 429).then_some(()));
-    let earlier = lab.alarm().unwrap();
-    lab.answer(earlier);
-    assert_eq!(lab.post("Freezer 2 is warm"), 200);
-    assert!(lab.alarm().unwrap().is_open());
+    // These posts are too long for the exemption. Each of them either rings, or is refused and not stored.
+    let mut accepted = 0;
+    harness::wait_until("the limit", || {
+        let before = lab.alarm_number();
+        let status = lab.post(&format!("{accepted} {}", "x".repeat(9000)));
+        assert_eq!(lab.alarm_number() != before, status == 200);
+        accepted += usize::from(status == 200);
+        status == 429
+    });
+    assert_eq!(texts(&lab.ann).len(), accepted);
+    assert!(lab.rings("Freezer 2 is warm"));
 }
 
 #[test]

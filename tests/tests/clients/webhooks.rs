@@ -22,7 +22,7 @@ fn with_webhook(nodes: usize) -> (Cluster, Terminal, String) {
     (cluster, ann, url)
 }
 
-fn texts(person: &Terminal) -> Vec<String> {
+pub(crate) fn texts(person: &Terminal) -> Vec<String> {
     column(person, "history #lab", "message", "text").iter().map(|text| text.as_str().unwrap().to_owned()).collect()
 }
 
@@ -38,10 +38,15 @@ fn post_head(url: &str, headers: &[&str]) -> String {
 
 /// Posts to the path of `url` on this node. Returns the status and the body.
 pub(crate) fn post(node: &Node, url: &str, header: &str, body: &str) -> (u16, String) {
+    let response = response_to_post(node, url, header, body);
+    (response.status, String::from_utf8(response.body).unwrap())
+}
+
+/// Like [`post`], but returns the whole response.
+pub(crate) fn response_to_post(node: &Node, url: &str, header: &str, body: &str) -> Response {
     let length = format!("Content-Length: {}", body.len());
     let request = post_head(url, &[&length, header]) + body;
-    let response = Response::to(&request, &mut dial(Ipv4Addr::LOCALHOST, node.address()).unwrap()).unwrap();
-    (response.status, String::from_utf8(response.body).unwrap())
+    Response::to(&request, &mut dial(Ipv4Addr::LOCALHOST, node.address()).unwrap()).unwrap()
 }
 
 #[test]
@@ -253,17 +258,40 @@ fn micropython_example_of_the_guide_posts_once_across_failures_and_verifies_the_
     cluster.finish();
 }
 
-/// A real Alertmanager with the configuration of the guide, but without TLS and with shorter delays.
+/// A configuration of Alertmanager that posts in Slack's format.
+const SLACK_RECEIVER: &str = r#"
+route:
+  receiver: samira
+  group_by: [alertname]
+receivers:
+  - name: samira
+    slack_configs:
+      - api_url: WEBHOOK_URL
+        send_resolved: true
+        username: ""
+        text: "{{ range .Alerts }}{{ .Annotations.summary }}\n{{ end }}"
+"#;
+
+/// A real Alertmanager, without TLS and with short delays.
 pub(crate) struct Alertmanager {
     _process: Running,
     address: SocketAddr,
 }
 
 impl Alertmanager {
+    /// Starts it with the configuration of the guide, which posts in its own format.
     pub(crate) fn start(cluster: &Cluster, url: &str) -> Alertmanager {
+        Self::with_config(cluster, url, &example("user/webhooks.md", "yaml"))
+    }
+
+    pub(crate) fn with_slack_receiver(cluster: &Cluster, url: &str) -> Alertmanager {
+        Self::with_config(cluster, url, SLACK_RECEIVER)
+    }
+
+    fn with_config(cluster: &Cluster, url: &str, config: &str) -> Alertmanager {
         let directory = cluster.profile("alertmanager");
         fs::create_dir_all(&directory).unwrap();
-        let config = example("user/webhooks.md", "yaml").replace("WEBHOOK_URL", url);
+        let config = config.replace("WEBHOOK_URL", url);
         let config = Vec::from_iter(config.lines().filter(|line| !line.contains("ca_file"))).join("\n");
         let config = config.replace("route:", "route:\n  group_wait: 0s\n  group_interval: 1s");
         fs::write(directory.join("config.yml"), config).unwrap();
@@ -282,6 +310,11 @@ impl Alertmanager {
             amtool.arg(format!("--alertmanager.url=http://{}", self.address)).args(["alert", "add", name, "room=b12"]);
             run_to_end(amtool.arg("--annotation=summary=Freezer 2 is above -70 C").args(options)).status.success()
         });
+    }
+
+    /// Resolves the alert `name` that has these further labels.
+    pub(crate) fn resolve(&self, name: &str, labels: &[&str]) {
+        self.alert(name, &[labels, &["--start=2020-01-01T00:00:00Z", "--end=2020-01-02T00:00:00Z"]].concat());
     }
 }
 
@@ -316,11 +349,11 @@ fn alertmanager_delivers_across_a_leader_kill() {
 #[ignore = "third-party"]
 fn alertmanager_posts_an_alert_once_through_its_slack_receiver() {
     let (cluster, ann, url) = with_webhook(1);
-    let alertmanager = Alertmanager::start(&cluster, &url);
+    let alertmanager = Alertmanager::with_slack_receiver(&cluster, &url);
     alertmanager.alert("FreezerWarm", &[]);
     wait_until("the alert", || !texts(&ann).is_empty());
     // Its end comes after any repetition of the alert.
-    alertmanager.alert("FreezerWarm", &["--start=2020-01-01T00:00:00Z", "--end=2020-01-02T00:00:00Z"]);
+    alertmanager.resolve("FreezerWarm", &[]);
     let all = wait_for("its end", || Some(texts(&ann)).filter(|all| all.len() > 1));
     let [firing, resolved] = &all[..] else { panic!("{all:?}") };
     assert!(
