@@ -13,8 +13,8 @@ import { ROOT } from "./support/process.js";
 const ON_IT = 3;
 
 /** Starts a cluster that repeats an alarm every second, with the user `head` and two pupils who have phones. */
-async function startSchool(t, { nodes = 1 } = {}) {
-  const cluster = await startCluster(t, { nodes, env: { SAMIRA_TEST_PUSH_DELAY_MS: 50 } });
+async function startSchool(t, { nodes = 1, pushDelayMs = 50 } = {}) {
+  const cluster = await startCluster(t, { nodes, env: { SAMIRA_TEST_PUSH_DELAY_MS: pushDelayMs } });
   await cluster.nodes[0].command("push", "ntfy", `http://${await startNtfy(t)}`, "--with-text");
   const head = await cluster.user("head");
   const pupils = [await cluster.user("ann"), await cluster.user("bob")];
@@ -105,6 +105,18 @@ test("every call makes a sound, although the conversation has a notification", a
     await waitFor("the push", () => phone.events.filter(({ event }) => event === "message").length > index);
   }
   assert.deepEqual(phone.alerts, texts);
+});
+
+test("a call does not wait for the push of the message before it", async (t) => {
+  const { head, pupils } = await startSchool(t, { pushDelayMs: 3000 });
+  const { phone } = pupils[0];
+  for (const text of ["hello", "📞 Call"]) {
+    await head.send("ann", text);
+    await waitFor("the push", () => phone.alerts.includes(text));
+  }
+  const [message, call] = phone.events.filter(({ event }) => event === "message");
+  // Messages are merged for 30 s, which is as long as a call rings.
+  assert.ok(call.time - message.time < 29);
 });
 
 test("the manual's configuration admits a school behind one address", async (t) => {

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { PASSWORD, PHONE, look, message, passwordHash, run, signUp, startBrowser, startCluster, startFirefox, temporaryDirectory, waitFor } from "./harness.js";
-import { SAFE, createAlarmRoom } from "./support/alarms.js";
+import { NEEDS_HELP, SAFE, createAlarmRoom } from "./support/alarms.js";
 import { startNtfy } from "./support/ntfy.js";
 import { installed } from "./support/process.js";
 import { startPushService } from "./support/push.js";
@@ -164,6 +164,26 @@ test("a real ntfy gets an alarm until each person has answered, whatever their s
     assert.deepEqual([...new Set(all)], [RINGING, ENDED, SILENT], `${name} gets no push for the mention`);
     assert.equal(all.filter((push) => push === ENDED).length, 1);
   }
+});
+
+test("a real ntfy gets each further alert, and a call for help only for those in charge", async (t) => {
+  const cluster = await startCluster(t, { env: { SAMIRA_TEST_PUSH_DELAY_MS: 50 } });
+  await cluster.nodes[0].command("push", "ntfy", `http://${await startNtfy(t)}`, "--with-text");
+  const [head, ann, ben] = [await cluster.user("head"), await cluster.user("ann"), await cluster.user("ben")];
+  const pushesTo = async (user) => {
+    const { topic } = await user.ask("set_push", { ntfy: true });
+    return async () => (await fetch(`${topic}/json?poll=1`)).text();
+  };
+  const [ofHead, ofBen] = [await pushesTo(head), await pushesTo(ben)];
+  const conversation = await createAlarmRoom(cluster, head, "School", [ann, ben]);
+
+  const { number } = await head.write("alarm", { conversation, text: "Fire" });
+  await ben.write("answer", { conversation, number, answer: SAFE });
+  await ann.write("answer", { conversation, number, answer: NEEDS_HELP });
+  await waitFor("the call for help", async () => /Help needed in #School.*"message":"ann"/.test(await ofHead()));
+  await head.write("alarm", { conversation, text: "Gas" });
+  await waitFor("the second alert", async () => (await ofBen()).includes("head: Gas"));
+  assert.doesNotMatch(await ofBen(), /help/i);
 });
 
 test("Firefox shows an alarm while its page is closed, and then its end in its place", async (t) => {

@@ -39,6 +39,9 @@ const FAILING_USERS_MIN: usize = 3;
 /// the interval are merged into one push at its end.
 const MERGE_S: u32 = 30;
 
+/// The value that replaces [`MERGE_S`] for a call.
+const CALL_MERGE_S: u32 = 3;
+
 /// The value that replaces [`MERGE_S`] for messages in a large room that do not mention the user.
 const LARGE_ROOM_MERGE_S: u32 = 600;
 
@@ -99,6 +102,8 @@ pub(super) enum Priority {
     Alarm,
     /// The push stops a siren. It is treated like an alarm, but never delays one.
     SirenStop,
+    /// The push is for a call, which is over long before a merge interval.
+    Call,
     /// The push is for a direct message, or for a message that mentions the user.
     Personal,
     Room,
@@ -110,6 +115,7 @@ impl Priority {
     fn merge_interval(self) -> Duration {
         match self {
             Priority::Alarm | Priority::SirenStop => Duration::ZERO,
+            Priority::Call => seconds(CALL_MERGE_S),
             Priority::Personal | Priority::Room => seconds(MERGE_S),
             Priority::LargeRoom => seconds(LARGE_ROOM_MERGE_S),
         }
@@ -119,7 +125,7 @@ impl Priority {
     fn queue_len_max(self) -> usize {
         match self {
             Priority::Alarm | Priority::SirenStop => ENTRIES_MAX,
-            Priority::Personal => ENTRIES_MAX * 3 / 4,
+            Priority::Call | Priority::Personal => ENTRIES_MAX * 3 / 4,
             Priority::Room | Priority::LargeRoom => ENTRIES_MAX / 2,
         }
     }

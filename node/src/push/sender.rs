@@ -419,7 +419,7 @@ impl Sender<'_> {
         let (activities, batch_end) = self.reader.activity(after, upto, now_ms.saturating_sub(AGE_MS_MAX))?;
         for (conversation, activity) in activities {
             let now = self.parts.clock.now();
-            let priority = self.priority_of(conversation)?;
+            let priority = self.priority_of(conversation, &activity)?;
             for subscriber in self.reader.subscribers(conversation, None, now_ms)? {
                 let Some(pending) = pending_push(&activity, &subscriber, priority, after) else { continue };
                 let key = Key { device: subscriber.device, conversation, subject: Subject::Messages };
@@ -433,8 +433,10 @@ impl Sender<'_> {
     }
 
     /// The priority of a conversation's messages that do not mention the user.
-    fn priority_of(&self, conversation: u64) -> Result<Priority, QueryError> {
+    fn priority_of(&self, conversation: u64, activity: &Activity) -> Result<Priority, QueryError> {
+        let newest = activity.numbers.as_ref().map_or(0, |numbers| *numbers.end());
         Ok(match self.reader.room_name_and_size(conversation)? {
+            None if self.reader.is_call(conversation, newest)? => Priority::Call,
             None => Priority::Personal,
             Some((_, members)) if members <= ROOM_MEMBERS_MAX => Priority::Room,
             Some(_) => Priority::LargeRoom,
@@ -632,8 +634,10 @@ fn notification_for(reader: &StateReader, entry: &Entry, now_ms: u64) -> Result<
 
     let Some(announcement) = reader.alarm_announcement(user, conversation, now_ms)? else { return Ok(None) };
     let alarm = announcement.alarm;
-    // If the alarm has ended or was replaced meanwhile, another round tells of that.
-    if Subject::of(&alarm) != subject {
+    // If the alarm has ended meanwhile, or another has begun, another round tells of that. An alert that has joined it is
+    // sent in its place, or a quick series of them would overtake every push.
+    let has_joined = matches!((subject, Subject::of(&alarm)), (Subject::Alarm { .. }, Subject::Alarm { .. }));
+    if Subject::of(&alarm) != subject && !has_joined {
         return Ok(None);
     }
     let trace =

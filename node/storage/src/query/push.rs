@@ -165,6 +165,13 @@ impl StateReader {
         Ok(self.connection.find_one(query, [sql(id)], |row| Ok((row.get(0)?, u64_at(row, 1)?)))?)
     }
 
+    /// Whether the message with this number announces a call.
+    pub fn is_call(&self, conversation: u64, number: u64) -> Result<bool, QueryError> {
+        let query = "SELECT 1 FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0 AND text = ?3";
+        let params = (sql(conversation), sql(number), wire::v2::call::CALL_TEXT);
+        Ok(self.connection.find_one(query, params, |_| Ok(()))?.is_some())
+    }
+
     /// Chooses the message that a push notification about `conversation` shows on `device`.
     ///
     /// `mentions` are tried first, from last to first, and then the new messages in `numbers`, from newest to oldest.
