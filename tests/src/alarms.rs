@@ -25,6 +25,8 @@ pub struct RollCall {
     pub needs_help: u64,
     /// The answer of each listed person, by user id.
     pub answers: BTreeMap<u64, Option<AlarmAnswer>>,
+    /// Ids of those whom the alarm cannot reach.
+    pub unreachable: Vec<u64>,
 }
 
 /// Logs in as `root` with a client that supports rooms, and makes that account an administrator.
@@ -129,6 +131,7 @@ pub fn roll_call(client: &mut Client, conversation: u64) -> Result<RollCall> {
             found.needs_help = page.needs_help;
             for entry in page.people.iter() {
                 found.answers.insert(entry.person.user, AlarmAnswer::from_number(entry.answer));
+                found.unreachable.extend(entry.unreachable.then_some(entry.person.user));
             }
             page.more
         });

@@ -13,6 +13,7 @@ import { button, choose, chooseInMenu, confirm, panel } from "./support/tour.js"
 /** The roles with which `set_role` adds somebody to a room, and promotes them. */
 const MEMBER = 3;
 const MODERATOR = 4;
+const OWNER = 5;
 
 const banners = (page) => page.getByRole("region", { name: "Alarms", exact: true }).and(page.locator(".alarms"));
 const banner = (page, text) => banners(page).locator(".alarm").filter({ hasText: text });
@@ -118,6 +119,7 @@ test("a teacher sets up a room, raises an alarm, follows the roll call and ends 
   await banners(ann.page).getByRole("alert").getByText("Fire in the gym. Meet on the field.").waitFor();
   assert.match(await ann.page.title(), /^Alarm in Class 7b/);
   await waitForRinging([ann.page], 1);
+  assert.equal(await page.evaluate(() => sounds.looping), 0, "an alarm does not ring for its sender");
   await lookEverywhere(ann.page, "banner");
   await answer(ann.page, "I need help");
   await waitForRinging([ann.page], 0);
@@ -131,7 +133,11 @@ test("a teacher sets up a room, raises an alarm, follows the roll call and ends 
   }
   pupils[0].close();
   await answer(page, "I’m safe");
+  await banners(page).getByRole("alert").getByText("2 need help").waitFor();
+  await waitForRinging([page], 1);
+  await lookEverywhere(page, "help");
   await button(banners(page), "Roll call").click();
+  await waitForRinging([page], 0);
   const list = await panel(page, "Roll call");
   await list.getByText(/27 of 30 answered.*2 need help/).waitFor();
   await list.getByRole("button", { name: /Aya Berg.*Not reachable/ }).waitFor();
@@ -164,7 +170,6 @@ test("a teacher sets up a room, raises an alarm, follows the roll call and ends 
   assert.equal(lines.length, 31);
   assert.match(lines[0], /^\ufeffkind,room,/);
   assert.match(lines[1], /,ann,needs_help,/);
-  assert.equal(await page.evaluate(() => sounds.looping), 0, "an alarm does not ring for its sender");
 });
 
 test("a member's browser", async (t) => {
@@ -253,7 +258,8 @@ test("a member's browser", async (t) => {
     await bob.send(room, "all is well");
     await message(page, "all is well").waitFor();
     assert.equal(await page.evaluate(() => sounds.started), started);
-    assert.ok(await banners(page).isHidden());
+    await banner(page, "has ended").waitFor();
+    await button(banners(page), "Dismiss").click();
   });
 
   await t.test("shows an alarm in place of a dialog, and takes an answer beside a later one", async () => {
@@ -288,7 +294,7 @@ test("a member's browser", async (t) => {
     }
     await end(alarm);
     await answer(page, "I’m on it");
-    await banner(page, "Freezer").waitFor({ state: "detached" });
+    await button(banner(page, "You are on it."), "Dismiss").click();
     assert.equal((await bob.ask("roll_call", { conversation: freezer })).count, 1);
   });
 
@@ -324,4 +330,65 @@ test("without a majority the sender is warned after five seconds", async (t) => 
   // The view model's own test has the exact time. This one leaves a margin for a loaded machine.
   assert.ok(delayMs < 8_000);
   await lookEverywhere(page, "not-sent");
+});
+
+test("on a screen of 320 px, every alert is seen and answered, and the record stays", async (t) => {
+  const cluster = await startCluster(t);
+  const bob = await cluster.user("bob", undefined, { nickname: "Bob Lindqvist" });
+  const ann = await cluster.user("ann");
+  const sam = await cluster.user("sam", undefined, { nickname: "Sam Okafor" });
+  const school = await createAlarmRoom(cluster, bob, "School", [ann, sam]);
+  const freezers = await createAlarmRoom(cluster, bob, "Freezers", [ann, sam], { mode: FIRST_ANSWER });
+  await bob.write("set_role", { conversation: school, users: [ann.id], role: OWNER });
+  const { page, browser } = await startDevice(t, cluster, "ann", { ...PHONE, viewport: { width: 320, height: 568 }, proxy: true });
+  await openConversation(page, "School");
+
+  await sam.write("alarm", { conversation: freezers, text: "Freezer 1 is warm" });
+  await sam.write("alarm", { conversation: freezers, text: "Freezer 2 is on fire" });
+  await banner(page, /Freezer 2 is on fire.*Freezer 1 is warm.*2 alerts/s).waitFor();
+  await look(page, "two-alerts");
+
+  const { number } = await bob.write("alarm", { conversation: school, text: "Leave the building" });
+  await banner(page, "Leave the building").waitFor();
+  browser.proxy.cut();
+  await answer(page, "I need help");
+  await waitFor("the unanswered alarm to come first", () => isInReach(button(banners(page), "I’m on it")));
+  await look(page, "unanswered-first");
+  browser.proxy.restore();
+  await page.evaluate(() => dispatchEvent(new Event("online")));
+  await answer(page, "I’m on it");
+  await banner(page, "You are on it.").waitFor();
+  await look(page, "on-it");
+  await button(banners(page), "Dismiss").click();
+
+  await sam.write("answer", { conversation: school, number, answer: NEEDS_HELP });
+  await waitFor("the notification", async () => (await notifications(page)).includes("Help needed in School"));
+  await look(page, "call-for-help");
+  await button(banners(page), "Roll call").click();
+  const list = await panel(page, "Roll call");
+  const top = async (name) => (await list.getByRole("button", { name }).boundingBox()).y;
+  assert.ok((await top(/Sam Okafor/)) < (await top("End alarm…")));
+  await look(page, "small-roll-call");
+
+  await bob.write("end_alarm", { conversation: school, number });
+  await banner(page, "has ended").waitFor();
+  await page.goto(`${cluster.url}/?c=${school}`);
+  await banner(page, /has ended.*2 need help/s).waitFor();
+  await look(page, "all-clear-after-reload");
+  await button(banners(page), "Dismiss").click();
+
+  await chooseInMenu(page, "Conversation menu", "Past alarms");
+  await page.getByText("2 of 3 answered · 2 need help").waitFor();
+  await look(page, "past-alarms");
+  await page.getByRole("button", { name: /Leave the building/ }).click();
+  await page.getByText("Erase roll call…").waitFor();
+  await look(page, "past-roll-call");
+  await choose(page, "Erase roll call…");
+  await look(page, "erase");
+  await confirm(page, "Erase roll call");
+  await page.getByText("This room has had no alarm.").waitFor();
+
+  await page.reload();
+  await message(page, "Leave the building").waitFor();
+  assert.ok(await banners(page).isHidden());
 });

@@ -725,12 +725,6 @@ fn replies_match_the_goldens() {
                 more: true,
                 stale: false,
             }),
-            Reply::Signalled(Signalled { excluded: list([2]) }),
-            Reply::Relay(Relay {
-                urls: list(["turn:relay.lab"]),
-                username: "1800043200:1",
-                password: "mZ0dKzjIPeD0uJ5gAEhR1i5WkVo=",
-            }),
             Reply::RollCalls(wire::v2::roll_call::RollCalls {
                 roll_calls: list([wire::v2::roll_call::RollCallSummary {
                     alarm: wire::v2::alarm::Alarm {
@@ -747,6 +741,12 @@ fn replies_match_the_goldens() {
                 }]),
                 more: true,
                 stale: false,
+            }),
+            Reply::Signalled(Signalled { excluded: list([2]) }),
+            Reply::Relay(Relay {
+                urls: list(["turn:relay.lab"]),
+                username: "1800043200:1",
+                password: "mZ0dKzjIPeD0uJ5gAEhR1i5WkVo=",
             }),
         ],
     ]

@@ -194,8 +194,8 @@ pub fn microbit_without_settings() -> Result<Vec<u8>> {
     Ok(flash)
 }
 
-/// The micro:bit's program and settings in Intel HEX. `key` is the output of `chat devices add`. Button A posts to
-/// `alarm_room`, if there is one.
+/// The micro:bit's program and settings in Intel HEX. `key` is the output of `chat devices add`. Button A raises an alarm
+/// in `alarm_room`, if there is one.
 pub fn microbit_hex(key: &str, room: u64, alarm_room: Option<u64>) -> Result<String> {
     // Record types.
     const DATA: u8 = 0;

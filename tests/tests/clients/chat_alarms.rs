@@ -112,7 +112,7 @@ fn roll_call_is_raised_answered_shown_and_ended() {
     let csv = run(&ann, "alarm status school --csv").done();
     let rows = Vec::from_iter(csv.split_terminator("\r\n"));
     assert!(rows.len() == 4 && rows[1].starts_with("drill,school,") && rows[1].contains(",bob,needs_help,"), "{csv}");
-    assert!(rows[3].contains(",carol,safe,") && rows[3].contains(",ann,,") && !rows[3].ends_with(','), "{csv}");
+    assert!(rows[3].contains(",carol,safe,") && rows[3].contains(",ann,") && rows[3].contains(",Lockdown,"), "{csv}");
 }
 
 #[test]
@@ -121,12 +121,13 @@ fn waiting_succeeds_only_if_somebody_answers() {
     create_alarm_room(&cluster, &ann, &["freezer", "bob"], "first-answer");
     create_alarm_room(&cluster, &ann, &["ship", "bob"], "roll-call");
 
-    run(&ann, "room role freezer bob moderator").done();
-    let replaced = Raising::start(&ann, &["freezer", "--wait"]);
-    replaced.number();
+    let mut earlier = Raising::start(&ann, &["freezer", "--wait"]);
+    let earlier_number = earlier.number();
     let mut answered = Raising::start(&bob, &["freezer", "--wait"]);
     answered.number();
-    replaced.fails(REFUSED, "unanswered", "replaced");
+    run(&bob, &format!("alarm answer freezer --number {earlier_number}")).done();
+    assert_eq!(next_object(&earlier.lines, "roll_call_entry")["username"], "bob");
+    assert!(earlier.process.wait_exit().success() && answered.process.exited().is_none());
 
     let ended = Raising::start(&ann, &["ship", "--wait"]);
     ended.number();
@@ -143,6 +144,52 @@ fn waiting_succeeds_only_if_somebody_answers() {
 }
 
 #[test]
+fn script_repeats_an_alert_by_its_key_and_a_second_one_is_shown_with_it() {
+    let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    create_alarm_room(&cluster, &ann, &["freezer"], "first-answer");
+    run(&ann, "alarm raise freezer").failed(REFUSED, "would reach nobody");
+    run(&ann, "room add freezer bob").done();
+    run(&bob, "notify room:freezer nothing").done();
+
+    run(&ann, "alarm raise freezer warm --key one").done();
+    run(&ann, "alarm raise freezer warmer --key one").failed(REFUSED, "already ringing");
+    run(&ann, "alarm raise freezer fire --key two").done();
+    let shown = run(&bob, "alarm status").done();
+    assert!(
+        shown.contains("fire") && shown.contains("from ann: warm") && shown.contains("nobody is on duty"),
+        "{shown}"
+    );
+    assert_eq!(column(&bob, "alarm status", "alert", "text"), ["warm"]);
+}
+
+#[test]
+fn call_for_help_is_followed_and_the_record_is_kept_until_it_is_erased() {
+    let (cluster, [ann, bob, _carol]) = signed_up(1, ["ann", "bob", "carol"]);
+    create_alarm_room(&cluster, &ann, &["ship", "bob", "carol"], "roll-call");
+    let tail = Tail::start(&ann, &["tail", "--json"]);
+    run(&ann, "alarm raise ship Muster").done();
+    let number = next_object(&tail.lines, "alarm")["number"].take();
+    run(&bob, "alarm answer help").done();
+    assert_eq!(next_object(&tail.lines, "roll_call_entry")["username"], "bob");
+
+    run(&ann, "alarm end").done();
+    let answers = column(&ann, &format!("alarm history ship {number}"), "roll_call_entry", "answer");
+    assert_eq!(answers, ["needs_help", "none", "none"]);
+    run(&ann, "alarm raise ship Lifeboats --drill").done();
+    run(&ann, "alarm end").done();
+
+    assert_eq!(column(&ann, "alarm history ship", "past_alarm", "text"), ["Muster", "Lifeboats"]);
+    run(&bob, "alarm history ship").failed(REFUSED, "moderator");
+    let csv = run(&ann, "alarm history ship --csv").done();
+    assert_eq!((csv.lines().count(), csv.matches(",needs_help,").count()), (7, 1), "{csv}");
+
+    run(&ann, &format!("alarm erase ship {number}")).failed(USAGE, "1 needs help");
+    ann.chat(&["alarm", "erase", "ship", &number.to_string(), "--yes"]).done();
+    run(&ann, &format!("alarm history ship {number}")).failed(REFUSED, "no roll call");
+    ann.chat(&["account", "delete"]).failed(USAGE, "lose their only owner");
+}
+
+#[test]
 fn alarms_overtake_a_rate_limited_backlog() {
     const BURST: usize = 8;
     const MESSAGES: usize = BURST + 2;
@@ -150,7 +197,8 @@ fn alarms_overtake_a_rate_limited_backlog() {
     let cluster = Cluster::start_with_args(1, &["--write-rate", &format!("{BURST},1/h")]);
     let ann = Terminal::new(&cluster, "ann", 0);
     ann.chat(&["signup", "ann"]).done();
-    create_alarm_room(&cluster, &ann, &["ship"], "roll-call");
+    Terminal::new(&cluster, "bob", 0).chat(&["signup", "bob"]).done();
+    create_alarm_room(&cluster, &ann, &["ship", "bob"], "roll-call");
     for position in 0..MESSAGES {
         run(&ann, &format!("send ann --queue {position}")).done();
     }
@@ -161,8 +209,8 @@ fn alarms_overtake_a_rate_limited_backlog() {
     });
 
     run(&ann, "alarm raise ship --timeout 20s").done();
-    run(&ann, "alarm answer help").done();
-    assert_eq!(column(&ann, "alarm status", "roll_call", "needs_help"), [1]);
+    run(&ann, "alarm answer safe").done();
+    assert_eq!(column(&ann, "alarm status", "roll_call", "answered"), [1]);
     run(&ann, "alarm end").done();
 
     let mut texts = column(&ann, "history ann", "message", "text");

@@ -1,5 +1,6 @@
 //! Every client and protocol against real nodes.
 
+mod board_alarms;
 mod boards;
 mod bot_alarms;
 mod calls;

@@ -12,7 +12,7 @@ use harness::{alarms, expect_reply, rooms, wait_for};
 use tempfile::TempDir;
 use wire::codec::Codec;
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
-use wire::v2::alarm::AlarmMode;
+use wire::v2::alarm::{AlarmAnswer, AlarmMode};
 use wire::v2::code::Remedy;
 use wire::v2::room::Role;
 use wire::v2::{Reply, Request, request};
@@ -24,6 +24,10 @@ const A: &str = "Button A pressed";
 const B: &str = "Button B pressed";
 /// The end of "OK". No other text in these tests has this letter.
 const LETTER_K: &str = "#..#. #.#.. ##... #.#.. #..#.";
+/// The picture after [`LETTER_K`]. Each picture is seen many times, so a test waits for this one before the next "OK".
+const LETTER_K_LEAVING: &str = "..#.. .#... #.... .#... ..#..";
+/// A letter of "NOT SENT".
+const LETTER_N: &str = "#...# ##..# #.#.# #..## #...#";
 
 /// A teacher, a room with the board's account in it, and the .hex file.
 struct Class {
@@ -45,6 +49,20 @@ impl Class {
         let hex = rig::firmware::microbit_hex(&key, class.room, None).unwrap();
         fs::write(class.directory.path().join("microbit.hex"), hex).unwrap();
         class
+    }
+
+    /// Makes a class whose board is a bot with this role in a second room, which is that of button A. Returns its id too.
+    fn with_alarm_room(node: &Node, role: Role) -> (Self, u64) {
+        let directory = tempfile::tempdir().unwrap();
+        let key = emulated::provision_bot(node, directory.path());
+        let mut teacher = alarms::administrator(node).unwrap();
+        let alarm_room = alarms::create_room(&mut teacher, "help", AlarmMode::FirstAnswer, &[]).unwrap();
+        let account = alarms::add_as(&mut teacher, alarm_room, "button", role).unwrap();
+        let mut class = Self { teacher, account, room: 0, directory };
+        class.room = class.create_room("class");
+        let hex = rig::firmware::microbit_hex(&key, class.room, Some(alarm_room)).unwrap();
+        fs::write(class.directory.path().join("microbit.hex"), hex).unwrap();
+        (class, alarm_room)
     }
 
     fn create_room(&mut self, name: &str) -> u64 {
@@ -179,15 +197,7 @@ fn continues_after_a_chip_erase_with_new_nonces() {
 fn only_button_a_raises_an_alarm() {
     let cluster = emulated::cluster(1);
     let node = &cluster.nodes[0];
-    let directory = tempfile::tempdir().unwrap();
-    let key = emulated::provision_bot(node, directory.path());
-    let mut teacher = alarms::administrator(node).unwrap();
-    let alarm_room = alarms::create_room(&mut teacher, "help", AlarmMode::FirstAnswer, &[]).unwrap();
-    let account = alarms::add_as(&mut teacher, alarm_room, "button", Role::Moderator).unwrap();
-    let mut class = Class { teacher, account, room: 0, directory };
-    class.room = class.create_room("class");
-    let hex = rig::firmware::microbit_hex(&key, class.room, Some(alarm_room)).unwrap();
-    fs::write(class.directory.path().join("microbit.hex"), hex).unwrap();
+    let (mut class, alarm_room) = Class::with_alarm_room(node, Role::Moderator);
     let mut board = class.flash([serial_address(node)]);
     board.wait_shown(READY);
 
@@ -209,7 +219,37 @@ fn only_button_a_raises_an_alarm() {
     node.thaw();
     board.wait_shown(LETTER_K);
     let alarm = alarms::latest(&mut class.teacher, alarm_room).unwrap().unwrap();
-    assert!(alarm.is_open() && alarm.sender == account, "{alarm:?}");
+    assert!(alarm.is_open() && alarm.sender == class.account, "{alarm:?}");
+}
+
+#[test]
+#[ignore = "firmware"]
+fn shows_ok_only_for_a_press_that_rings() {
+    let cluster = emulated::cluster(1);
+    let node = &cluster.nodes[0];
+    let (mut class, alarm_room) = Class::with_alarm_room(node, Role::Member);
+    let mut board = class.flash([serial_address(node)]);
+    board.wait_shown(READY);
+
+    // The room still takes the board's messages.
+    let seq = class.teacher.take_seq();
+    let turn_off = request::SetAlarms { conversation: alarm_room, seq, ..Default::default() };
+    class.teacher.ask(Request::SetAlarms(turn_off), expect_reply!(Done(_) => ())).unwrap();
+    board.press(BUTTON_A);
+    board.wait_shown(LETTER_N);
+
+    alarms::set_mode(&mut class.teacher, alarm_room, AlarmMode::FirstAnswer).unwrap();
+    let mut press = |teacher: &mut Client| {
+        board.press(BUTTON_A);
+        board.wait_shown(LETTER_K);
+        board.wait_shown(LETTER_K_LEAVING);
+        alarms::latest(teacher, alarm_room).unwrap().filter(|alarm| alarm.is_open()).expect("an open alarm")
+    };
+    let first = press(&mut class.teacher);
+    let second = press(&mut class.teacher);
+    assert_eq!(second.first, first.number);
+    alarms::answer(&mut class.teacher, alarm_room, second.number, AlarmAnswer::OnIt).unwrap();
+    assert!(press(&mut class.teacher).number > second.number);
 }
 
 /// Address of a proxy that accepts one connection, and closes it after `bytes` from the node.

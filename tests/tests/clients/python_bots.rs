@@ -327,6 +327,12 @@ fn alarms_overtake_rate_limited_writes_and_are_never_late() {
 
 #[test]
 #[ignore = "third-party"]
+fn reports_every_alert_and_reads_past_roll_calls() {
+    run_suite("test_alerts.py", 1);
+}
+
+#[test]
+#[ignore = "third-party"]
 fn leaves_a_dead_server_and_keeps_its_timeouts() {
     run_suite("test_outages.py", 3);
 }

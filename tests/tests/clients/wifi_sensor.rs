@@ -254,9 +254,16 @@ fn only_the_button_raises_an_alarm() {
     assert_eq!(alarms::latest(&mut root, alarm_room).unwrap(), None);
 
     site.board.press();
-    site.board.wait_printed("the press was stored in the alarm room");
+    site.board.wait_printed("the alarm is ringing");
     let alarm = alarms::latest(&mut root, alarm_room).unwrap().unwrap();
     assert!(alarm.is_open() && alarm.sender == account, "{alarm:?}");
+
+    // The fourth press exceeds the rate limit of alarms.
+    for outcome in ["the alarm is ringing", "the alarm is ringing", "it has raised no alarm"] {
+        site.board.press();
+        site.board.wait_printed(outcome);
+    }
+    assert_eq!(alarms::latest(&mut root, alarm_room).unwrap().unwrap().earlier, 2);
     site.ping();
-    site.finish(1, 2);
+    site.finish(0, 2);
 }

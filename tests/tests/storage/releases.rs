@@ -131,7 +131,10 @@ impl Release {
     fn check_alarm_and_relay(&self) {
         let Ok(roll_call) = fs::read_to_string(self.path("roll-call.csv")) else { return };
         self.chat("ann", &format!("--connect {} login ann", self.server().address()));
-        assert_eq!(self.chat("ann", "alarm status crew --csv"), roll_call);
+        let shown = self.chat("ann", "alarm status crew --csv");
+        assert_eq!(shown.lines().count(), roll_call.lines().count());
+        // A later release may add columns at the end.
+        assert!(shown.lines().zip(roll_call.lines()).all(|(new, old)| new.starts_with(old)), "{shown}");
         self.check_lines("calls.json", &self.node("calls show --json"));
     }
 

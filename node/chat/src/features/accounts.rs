@@ -238,5 +238,12 @@ pub(crate) fn set_suspended<S: State>(state: &mut S, at: Context, user: u64, sus
         state.write(&Change::InvitationsDropped(InvitationFilter::MadeBy(user)))?;
     }
     change_flags(state, user, |flags| (flags.suspended, flags.left_directory) = (suspended, false))?;
-    state.rooms_of(user)?.into_iter().try_for_each(|room| duty::review(state, at, room))
+    for room in state.rooms_of(user)? {
+        if suspended {
+            duty::review(state, at, room)?;
+        } else {
+            duty::note_new_member(state, room, user)?;
+        }
+    }
+    Ok(())
 }

@@ -202,6 +202,7 @@ impl Machine {
         let tag = match op.raw().tag {
             _ if is_administer => tag_of("administer"),
             tag if tag == tag_of("set_calls") => tag_of("set_policy"),
+            tag if tag == tag_of("alarm_with_key") => tag_of("alarm"),
             tag => tag,
         };
         let row = REQUESTS.iter().find(|row| row.log == Some(tag));

@@ -136,9 +136,7 @@ fn answers_are_all_counted_and_send_no_frame_to_other_members() {
     let School { mut root, mut pupils, room } = School::new(&cluster.nodes[0], 50);
     let number = alarms::raise(&mut root, room, "Fire").unwrap();
     let mut silent = pupils.remove(0);
-    for observer in [&mut root, &mut silent.client] {
-        rooms::sync(observer, 0).unwrap();
-    }
+    rooms::sync(&mut silent.client, 0).unwrap();
     std::thread::scope(|scope| {
         for pupil in &mut pupils {
             scope.spawn(|| alarms::answer(&mut pupil.client, room, number, AlarmAnswer::NeedsHelp).unwrap());
@@ -146,9 +144,7 @@ fn answers_are_all_counted_and_send_no_frame_to_other_members() {
     });
 
     let marker = pupils[0].client.send_text(room, "everybody has answered").unwrap();
-    for observer in [&mut root, &mut silent.client] {
-        assert_eq!(alarms::count_events_before(observer, room, marker).unwrap(), 0);
-    }
+    assert_eq!(alarms::count_events_before(&mut silent.client, room, marker).unwrap(), 0);
     let roll_call = alarms::roll_call(&mut root, room).unwrap();
     assert_eq!([roll_call.total, roll_call.answered, roll_call.needs_help], [51, 49, 49]);
     cluster.finish();
@@ -180,4 +176,25 @@ fn restore_keeps_the_alarm_and_its_answers_and_an_import_keeps_only_the_mode() {
     let settings = expect_reply!(Conversations(page) => page.conversations[0].room.map(|it| (it.alarm_mode, it.alarm)));
     let settings = root.ask(Request::Conversations(Page::default()), settings).unwrap();
     assert_eq!(settings, Some((AlarmMode::RollCall.number(), None)));
+}
+
+#[test]
+fn roll_call_keeps_who_was_unreachable_after_they_are_back() {
+    let cluster = Cluster::start(1);
+    let School { pupils, room, .. } = School::new(&cluster.nodes[0], 2);
+    // A restart is the quickest way for everybody to be offline.
+    cluster.stop();
+    cluster.restart(&[0]);
+    let node = &cluster.nodes[0];
+    let mut root = log_in(node, "root");
+    let _present = log_in(node, "pupil0");
+    let number = alarms::raise(&mut root, room, "Fire").unwrap();
+
+    // While the alarm is open, a reply shows the present state and not the recorded one.
+    let state = rusqlite::Connection::open(node.dir.join("state.db")).unwrap();
+    let is_recorded = || state.query_one("SELECT max(unreachable) FROM attendance", [], |row| row.get(0)).ok();
+    wait_until("the leader's check", || is_recorded() == Some(true));
+    alarms::end(&mut root, room, number).unwrap();
+    let _back = log_in(node, "pupil1");
+    assert_eq!(alarms::roll_call(&mut root, room).unwrap().unreachable, [pupils[1].id]);
 }

@@ -109,6 +109,8 @@ fn directory_shows_no_alarm_to_outsiders() {
     let mut root = alarms::administrator(&cluster.nodes[0]).unwrap();
     let room = rooms::create(&mut root, "canteen").unwrap();
     alarms::set_mode(&mut root, room, AlarmMode::RollCall).unwrap();
+    super::Member::sign_up(&cluster.nodes[0], "cook");
+    alarms::add_as(&mut root, room, "cook", Role::Member).unwrap();
     let mut outsider = recorded(&cluster.nodes[0], "outsider");
     alarms::raise(&mut root, room, TEXT).unwrap();
     look_around(&mut outsider, room);
@@ -117,7 +119,7 @@ fn directory_shows_no_alarm_to_outsiders() {
 }
 
 #[test]
-fn removed_member_stops_ringing_and_leaves_the_roll_call() {
+fn removed_member_stops_ringing_and_stays_in_the_roll_call() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     let notifications = ntfy::start(node).unwrap();
@@ -134,7 +136,7 @@ fn removed_member_stops_ringing_and_leaves_the_roll_call() {
     let remove = SetRole { conversation: room, users, role: Role::Out.number(), seq, ..SetRole::default() };
     root.ask(Request::SetRole(remove), expect_reply!(Done(_) => ())).unwrap();
     ann.wait("the alarm to go", |model| model.open_alarms().count() == 0);
-    assert_eq!(alarms::roll_call(&mut root, room).unwrap().total, 2);
+    assert_eq!(alarms::roll_call(&mut root, room).unwrap().total, 4);
     assert!(alarms::answer(&mut pupils[0].client, room, number, AlarmAnswer::Safe).is_err());
 
     // A new leader repeats the pushes at once, and so does a restarted one.

@@ -40,7 +40,8 @@ pub(super) struct Help {
 impl Help {
     /// `is_in_view` says whether the user is looking at the roll call.
     pub(super) fn poll(&mut self, room: u64, alarm: &Alarm, is_in_view: bool, cx: Context<'_>, out: &mut Output) {
-        self.was_open |= alarm.is_open();
+        // What a device has stored from before it went offline may have ended long ago.
+        self.was_open |= alarm.is_open() && cx.model.synced;
         if is_in_view {
             self.unseen.clear();
         }

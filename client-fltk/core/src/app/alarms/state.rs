@@ -251,7 +251,9 @@ impl Alarms {
     fn has_banner(&self, room: u64, alarm: &Alarm, cx: Context<'_>) -> bool {
         let is_dismissed = self.dismissed.get(&room) == Some(&alarm.number) || cx.model.has_dismissed_end(room, alarm);
         let has_just_ended = cx.model.cluster_time_ms(cx.now_ms).abs_diff(alarm.ended_ms) < END_SHOWN_MS;
-        alarm.is_open() || (!is_dismissed && (has_just_ended || self.seen.contains_key(&room)))
+        // Whoever has ended an alarm usually has nothing to dismiss.
+        let awaits_dismissal = self.seen.contains_key(&room) && (alarm.answered || alarm.by != cx.model.me());
+        alarm.is_open() || (!is_dismissed && (has_just_ended || awaits_dismissal))
     }
 
     /// The new value of `order`. The buttons that the user still has to press come first, because a small screen shows only

@@ -37,7 +37,8 @@ pub(crate) fn review<S: State>(state: &mut S, at: Context, conversation: u64) ->
     Ok(())
 }
 
-/// Tells the devices of a new member if they cannot answer the room's open alarm, so that they do not ring for it.
+/// Tells the devices of a member who is new, or no longer suspended, if they cannot answer the room's open alarm, so that
+/// they do not ring for it.
 pub(crate) fn note_new_member<S: State>(state: &mut S, room: u64, user: u64) -> Result<(), S::Error> {
     let Some(Alarm { number, .. }) = open_alarm(state, room)? else { return Ok(()) };
     // Under the rules of release 0.2.0, an alarm has no row of its own.

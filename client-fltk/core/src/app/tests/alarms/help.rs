@@ -33,7 +33,7 @@ fn call_for_help_rings_until_the_roll_call_is_opened() {
     window.hear_call_for_help();
     let notified =
         window.cmds.iter().find_map(|cmd| if let Cmd::NotifyAlarm(shown) = cmd { Some(shown) } else { None });
-    assert_eq!(notified.map(|shown| (&*shown.title, &*shown.body)), Some(("Help needed in #lab", "U5")));
+    assert_eq!(notified.map(|shown| (&*shown.title, &*shown.body)), Some(("Help needed in Lab", "U5")));
     assert!(window.app.is_alarm_sounding());
     assert_eq!(window.banner().help, "1 needs help: U5");
 

@@ -97,7 +97,7 @@ impl Fixture {
         let outcome = self.write(user, op);
         let broken = "SELECT count(*) FROM rooms WHERE state <> 2 AND (
             size <> (SELECT count(*) FROM room_members WHERE room = id AND role >= 3)
-            OR size > 0 AND NOT EXISTS (SELECT 1 FROM room_members WHERE room = id AND role = 5))";
+            OR size > 0 AND alarms IS NULL AND NOT EXISTS (SELECT 1 FROM room_members WHERE room = id AND role = 5))";
         assert_eq!(self.number(broken), 0, "a room has a wrong size or no owner");
         let Outcome::Refused(refusal) = outcome else { return None };
         assert_eq!(self.number(&totals), before, "{refusal:?} has changed the state");

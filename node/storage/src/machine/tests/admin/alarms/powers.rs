@@ -95,3 +95,17 @@ fn account_lists_the_alarm_rooms_that_only_it_owns() {
     f.accept(HEAD, ops::set_role(ROOM, &[ANN], Role::Owner));
     assert!(solely_owned(&f).is_empty());
 }
+
+#[test]
+fn devices_of_somebody_who_cannot_answer_are_told_not_to_ring() {
+    use chat_state::state::Lookup as _;
+
+    let mut f = alarm_room(Room { history: true, ..PRIVATE }, RollCall);
+    f.accept(HEAD, op(Administer::SetSuspended { user: BEN, suspended: true }));
+    let number = f.raise(HEAD);
+    f.accept(HEAD, op(Administer::SetSuspended { user: BEN, suspended: false }));
+    f.accept(HEAD, ops::set_role(ROOM, &[ANN], Role::Out));
+    f.accept(HEAD, ops::set_role(ROOM, &[ANN, EVE], Role::Member));
+    let late = [ANN, BEN, EVE].map(|user| f.reader().record(user, wire::v2::alarm::LATECOMER_TABLE, ROOM).unwrap());
+    assert_eq!(late, [0, number, number]);
+}
