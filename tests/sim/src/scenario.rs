@@ -69,7 +69,7 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOut
             require(admin::set_up(cluster).context("an administrator can set a cluster up"));
         }
         if cluster.alarms {
-            require(admin::alarms::set_up(cluster).context("an administrator can turn alarms on"));
+            require(alarms::set_up(cluster).context("an administrator can turn alarms on"));
         }
         if cluster.files {
             require(webhooks::set_up(servers::all()[0].address()).context("people can create rooms"));

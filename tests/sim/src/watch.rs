@@ -232,7 +232,7 @@ pub(crate) fn step(step: Step<'_>) {
             count("alarm pushes", 1);
             let message = (room, number);
             require(watch.pushes.check(machine, &rooms(), (device, user), message).context("a push reveals nothing"));
-            let ringing = watch.pushes.check_ringing(machine, user, message);
+            let ringing = watch.pushes.check_ringing(machine, &rooms(), user, message);
             return require(ringing.context("no push starts after its answer or the end"));
         }
         Step::Voted(_)
@@ -288,10 +288,7 @@ fn check_rows(rows: &[Row], commands: &Commands<'_>) -> Result<()> {
     let (mut administration, mut rooms) = (administration(), rooms());
     for group in groups(rows) {
         administration.apply(group, commands, &rooms)?;
-        alarms::check_rows(group, commands, &rooms, &administration)?;
-        count_alarms(group, &rooms, &administration);
-        rooms.apply(group)?;
-        alarms::record_roll_calls(&mut rooms, &administration, commands.true_ms)?;
+        alarms::apply(&mut rooms, group, commands, &messages())?;
     }
     audits(rows).for_each(|audit| count(&format!("audited {:?}", audit.act), 1));
     count("messages expired, erased or deleted after a report", administration.removed.len());
@@ -300,21 +297,6 @@ fn check_rows(rows: &[Row], commands: &Commands<'_>) -> Result<()> {
         .drain(..)
         .for_each(|(position, it)| messages().remove(position, &it.text, it.references.forwarded));
     Ok(())
-}
-
-/// Counts the alarms that a group of rows raises, by their kind. `rooms` must not have the rows yet.
-fn count_alarms(rows: &[Row], rooms: &Rooms, administration: &Administration) {
-    for row in rows {
-        let Row::Room { id, room } = row else { continue };
-        let Some(alarm) = room.alarms.open() else { continue };
-        let before = rooms.all.get(id).and_then(|room| room.row.alarms.open());
-        if before != Some(alarm) {
-            count(&format!("alarms raised in mode {:?}", alarm.settings.mode), 1);
-            count("alarms raised as drills", usize::from(alarm.is_drill));
-            count("alarms raised by webhooks", usize::from(administration.accounts[&alarm.sender].flags.bot));
-            count("alarms raised in place of an open one", usize::from(before.is_some()));
-        }
-    }
 }
 
 /// Counts the writes of an entry that a node has logged, by the name of their op.

@@ -161,11 +161,6 @@ impl Administration {
         self.devices.iter().filter(|(_, owner)| **owner == user).map(|(&device, _)| device).collect()
     }
 
-    /// Id of the user who has or had this device.
-    pub(super) fn owner_of(&self, device: u64) -> Option<u64> {
-        self.devices.get(&device).copied()
-    }
-
     fn account(&mut self, id: u64) -> &mut Account {
         self.accounts.entry(id).or_default()
     }
@@ -293,8 +288,12 @@ impl Administration {
             Row::Room { .. } | Row::Membership { .. } => self.check_room(row, group)?,
             Row::ImportBatch { .. }
             | Row::InvitationUsed { .. }
-            | Row::Answer { .. }
-            | Row::AnsweredBy { .. }
+            | Row::Notify { .. }
+            | Row::Webhook { .. }
+            | Row::Alarm { .. }
+            | Row::Attendance { .. }
+            | Row::RollCallErased { .. }
+            | Row::AlarmRecord { .. }
             | Row::Read { .. }
             | Row::Floor { .. }
             | Row::End { .. } => {}
@@ -657,7 +656,7 @@ mod tests {
     fn apply(state: &mut Administration, writer: u64, mut rows: Vec<Row>, ops: &[EncodedOp]) -> Result<()> {
         rows.push(Row::End { writer });
         let all = ops.iter().map(|op| op.command(Auth::Anonymous)).collect();
-        let commands = Commands { time_ms: DAY_MS, true_ms: DAY_MS, all };
+        let commands = Commands { time_ms: DAY_MS, true_ms: DAY_MS, all, ..Commands::default() };
         state.apply(&rows, &commands, &Rooms::default())
     }
 

@@ -6,11 +6,12 @@ use anyhow::{Context, Result, ensure};
 use chat_state::room::RoomState;
 use client_core::model::{Conversation, Model, RoomSettings, is_orphaned};
 use wire::limits::{ROOM_UNREAD_MAX, SMALL_ROOM_MEMBERS_MAX};
-use wire::v2::alarm::{AnswerRecord, OwnedAlarm};
+use wire::v2::alarm::OwnedAlarm;
 use wire::v2::item::is_mentioned;
 
 use super::revisions::Versions;
 use super::rooms::{RoomHistory, Rooms};
+use super::rows::ALARM_TABLES;
 use crate::run_outcome::has_counted;
 
 /// Checks what must hold at any time: a client that is current up to `known` holds no message that was deleted or
@@ -62,7 +63,7 @@ pub(crate) fn check_kept(rooms: &Rooms, before: &Model, after: &Model) -> Result
     Ok(())
 }
 
-/// Compares a client at rest: its rooms, roles, settings, floors, read positions, messages and answers to alarms.
+/// Compares a client at rest: its rooms, roles, settings, floors, read positions, messages and records of alarms.
 pub(crate) fn compare(rooms: &Rooms, model: &Model) -> Result<()> {
     let me = model.me();
     for talk in model.conversations.values().filter(|talk| talk.room.is_none()) {
@@ -83,12 +84,11 @@ pub(crate) fn compare(rooms: &Rooms, model: &Model) -> Result<()> {
     }
     rooms.of(me).try_for_each(|(id, room)| {
         let talk = model.conversations.get(&id).with_context(|| format!("it lacks room {id}"))?;
-        let answer = model.record(AnswerRecord::TABLE, id);
-        ensure!(
-            answer == room.alarms.record(me),
-            "its answer in {id} is {answer:#x}, not {:#x}",
-            room.alarms.record(me)
-        );
+        for table in ALARM_TABLES {
+            let held = model.record(table, id);
+            let stored = room.alarms.record(table, me);
+            ensure!(held == stored, "its record {table} for {id} is {held:#x}, not {stored:#x}");
+        }
         compare_room(room, &rooms.versions, talk, me).with_context(|| format!("room {id}"))
     })
 }
@@ -130,7 +130,7 @@ pub(crate) fn settings(RoomHistory { row, .. }: &RoomHistory) -> RoomSettings {
         picture: row.picture,
         alarm_mode: row.alarms.settings.map_or(0, |settings| settings.mode.number()),
         silent: row.alarms.settings.is_some_and(|settings| settings.is_silent),
-        alarm: row.alarms.latest.map(|alarm| (&alarm.wire()).into()),
+        alarm: row.alarms.wire().map(|alarm| (&alarm).into()),
     }
 }
 

@@ -9,6 +9,8 @@ use anyhow::{Context, Result, ensure};
 use client_core::model::Message;
 use wire::v2::alarm::{ALARM_PREFIX, DRILL_PREFIX};
 
+use super::alarms::alerts::Report;
+
 /// Conversation id and message number.
 pub(crate) type Position = (u64, u64);
 
@@ -42,6 +44,10 @@ struct Written {
     is_copied: bool,
     /// Whether it is the text of an alarm, which may overtake the device's other messages.
     is_alarm: bool,
+    /// Whether its sender has posted it again on purpose.
+    is_repeated: bool,
+    /// What its sender says that it reports.
+    report: Option<Report>,
 }
 
 #[derive(Debug, Default)]
@@ -67,6 +73,8 @@ impl Messages {
             position: None,
             is_copied: false,
             is_alarm: false,
+            is_repeated: false,
+            report: None,
         });
         text
     }
@@ -76,6 +84,24 @@ impl Messages {
         let text = self.write(device, between, 0);
         self.written.last_mut().expect("one was just added").is_alarm = true;
         text
+    }
+
+    /// Records what the sender of a text says that it reports. It is the same in every post of that text.
+    pub(crate) fn set_report(&mut self, text: &str, report: Report) -> Result<()> {
+        let index = self.find(text)?;
+        self.written[index].report = Some(report);
+        Ok(())
+    }
+
+    pub(crate) fn report_of(&self, text: &str) -> Option<Report> {
+        self.written[self.find(text).ok()?].report
+    }
+
+    /// Records that a text is about to be posted again, so that it may be stored several times.
+    pub(crate) fn repeat(&mut self, text: &str) -> Result<()> {
+        let index = self.find(text)?;
+        self.written[index].is_repeated = true;
+        Ok(())
     }
 
     pub(crate) fn set_status(&mut self, text: &str, status: WriteStatus) -> Result<()> {
@@ -135,7 +161,7 @@ impl Messages {
         let message = &mut self.written[index];
         let first = *message.position.get_or_insert(position);
         ensure!(
-            first == position || message.is_copied,
+            first == position || message.is_copied || message.is_repeated,
             "a message is stored once: {index} is at {first:?} and {position:?}"
         );
         let other = *self.positions.entry(position).or_insert(index);
@@ -179,7 +205,7 @@ impl Messages {
                 }
                 (false, deletion) => ensure!(deletion.is_some(), "no message is lost: {index} was at {position:?}"),
             }
-            if message.is_copied {
+            if message.is_copied || message.is_repeated {
                 continue;
             }
             ensure!(message.status != WriteStatus::Refused, "a refused write is not stored: message {index}");

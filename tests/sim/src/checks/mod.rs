@@ -13,7 +13,6 @@ pub(crate) mod files;
 pub(crate) mod messages;
 pub(crate) mod push;
 pub(crate) mod revisions;
-pub(crate) mod roll_calls;
 pub(crate) mod rooms;
 pub(crate) mod rows;
 pub(crate) mod sign_in;

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context as _, Result, ensure};
-use chat_state::alarm::Alarm;
 use chat_state::state::Change;
 use sim_os::Machine;
+use wire::v2::alarm::AnswerRecord;
 
 use super::messages::Position;
 use super::rooms::Rooms;
@@ -21,15 +21,18 @@ struct Facts {
     deleted: BTreeSet<Position>,
     /// Number of the last change to who sees what of each room.
     rooms: BTreeMap<u64, u64>,
-    /// The latest alarm of each room that has had one.
-    alarms: BTreeMap<u64, AnsweredAlarm>,
+    /// The alarms of each room that has had one.
+    alarms: BTreeMap<u64, KnownAlarms>,
 }
 
 #[derive(Clone)]
-struct AnsweredAlarm {
-    alarm: Alarm,
-    /// Ids of the members who have answered it.
-    answered: BTreeSet<u64>,
+struct KnownAlarms {
+    /// Highest number of any alarm.
+    number_max: u64,
+    /// Numbers of the open alarms.
+    open: BTreeSet<u64>,
+    /// For each user who has ever answered, the number of values that their answer record has had.
+    answer_counts: BTreeMap<u64, usize>,
 }
 
 #[derive(Clone, Default)]
@@ -54,24 +57,43 @@ impl Pushes {
         self.now.rooms = rooms.all.iter().map(|(&id, room)| (id, room.last_access_change())).collect();
         self.now.alarms.clear();
         for (&id, room) in &rooms.all {
-            let Some(alarm) = room.row.alarms.latest else { continue };
-            let members = room.members().map(|(user, _)| user);
-            let answered = members.filter(|&user| room.alarms.has_answered(user, alarm.number)).collect();
-            self.now.alarms.insert(id, AnsweredAlarm { alarm, answered });
+            let Some(&number_max) = room.alarms.all.keys().next_back() else { continue };
+            let open = room.alarms.open().map(|open| open.alarm.number).collect();
+            let count_of = |user| (user, room.alarms.values(AnswerRecord::TABLE, user).len());
+            let answer_counts = room.alarms.respondents().map(count_of).collect();
+            self.now.alarms.insert(id, KnownAlarms { number_max, open, answer_counts });
         }
         self.at_barrier.insert(machine, self.now.clone());
     }
 
     /// Checks that an alarm was still ringing for `user`. [`Pushes::check`] judges whether the user may see its message.
-    pub(crate) fn check_ringing(&self, machine: Machine, user: u64, (room, number): Position) -> Result<()> {
+    pub(crate) fn check_ringing(
+        &self,
+        machine: Machine,
+        rooms: &Rooms,
+        user: u64,
+        (room, number): Position,
+    ) -> Result<()> {
         let facts = self.at_barrier.get(&machine).context("there was no read barrier")?;
+        let alarms = &rooms.all[&room].alarms;
+        let pushed = alarms.all.get(&number).with_context(|| format!("message {number} of {room} is no alarm"))?;
+        ensure!(user != pushed.alarm.sender, "user {user} has raised alarm {number} of {room}");
+        ensure!(pushed.people.contains_key(&user), "user {user} cannot answer alarm {number} of {room}");
+
         // An alarm that was raised after the barrier has had no answer or end before it.
-        let known = facts.alarms.get(&room).filter(|known| known.alarm.number >= number);
-        let Some(AnsweredAlarm { alarm, answered }) = known else { return Ok(()) };
-        ensure!(alarm.number == number && alarm.end.is_none(), "alarm {number} of {room} is pushed after {alarm:?}");
-        ensure!(!answered.contains(&user), "user {user} has answered alarm {number} of {room}");
-        ensure!(user != alarm.sender, "user {user} has raised alarm {number} of {room}");
-        count("alarm pushes after somebody else has answered", usize::from(!answered.is_empty()));
+        let Some(known) = facts.alarms.get(&room).filter(|known| known.number_max >= number) else { return Ok(()) };
+        ensure!(known.open.contains(&number), "alarm {number} of {room} has ended");
+        let later = known.open.range(number + 1..).find(|&&later| alarms.is_open(later));
+        ensure!(later.is_none(), "alarm {number} of {room} is pushed in place of {later:?}");
+
+        // A late call for help may name an earlier alert, and the newest then rings again.
+        let has_answered = |user| {
+            let Some(&at_barrier) = known.answer_counts.get(&user) else { return false };
+            let since_barrier = &alarms.values(AnswerRecord::TABLE, user)[at_barrier - 1..];
+            since_barrier.iter().all(|&value| AnswerRecord::for_alarm(value, number).is_some())
+        };
+        ensure!(!has_answered(user), "user {user} has answered alarm {number} of {room}");
+        count("alarm pushes after somebody else has answered", usize::from(alarms.respondents().any(has_answered)));
         Ok(())
     }
 

@@ -10,9 +10,11 @@ use chat_state::room::{Membership, Room, RoomState};
 use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::room::Role;
 
+use super::alarms::history::AlarmHistory;
+use super::alarms::is_call_to_everybody;
+use super::alarms::people::People;
 use super::messages::Position;
 use super::revisions::Versions;
-use super::roll_calls::AlarmHistory;
 use super::rows::{Posted, Row, audits, has_import};
 
 #[derive(Debug, Clone, Default)]
@@ -21,14 +23,14 @@ pub(crate) struct RoomHistory {
     pub(crate) row: Room,
     /// All messages, from number 1 on.
     pub(crate) messages: Vec<Posted>,
-    /// Answers and roll calls. The latest alarm itself is in the row.
+    /// The model of its alarms and roll calls.
     pub(crate) alarms: AlarmHistory,
     /// For each user, every membership with the change number from which it held.
     memberships: BTreeMap<u64, Vec<(u64, Membership)>>,
     /// Number of messages at the time when the history was opened to new members; `None` while it is closed.
     opened_at: Option<u64>,
     /// Whether the room has had no owner since an operator created it, an administrator overruled its roles or settings,
-    /// or it was empty as the default room or when an import published it.
+    /// it was empty as the default room or when an import published it, or nobody could inherit its alarms.
     may_lack_owner: bool,
 }
 
@@ -74,6 +76,13 @@ impl RoomHistory {
         })
     }
 
+    /// Whether `user` is a person who may inherit this room if it has or had alarms.
+    pub(super) fn may_inherit_alarms(&self, user: u64, people: &People) -> bool {
+        let role = self.membership(user).role;
+        let flags = people.flags(user);
+        !flags.bot && (role >= Role::Moderator || (role.is_member() && flags.admin))
+    }
+
     fn check_membership(&self, user: u64, membership: Membership, is_overruled: bool) -> Result<()> {
         let was = self.membership(user);
         let joins = membership.role.is_member() && !was.role.is_member();
@@ -107,14 +116,24 @@ pub(crate) struct Rooms {
     pub(crate) users: BTreeMap<String, u64>,
     /// Contents of all messages, including those of direct conversations.
     pub(crate) versions: Versions,
+    /// What alarms depend on in accounts and devices.
+    pub(crate) people: People,
+    /// Whether an entry of release 0.3.0 has been applied.
+    pub(crate) has_0_3_rules: bool,
     /// Id of the room that new accounts join; 0 for none.
     default_room: u64,
 }
 
 impl Rooms {
-    /// Records the rows of the next commands, and checks the rooms afterwards.
-    pub(crate) fn apply(&mut self, rows: &[Row]) -> Result<()> {
+    /// Like [`super::alarms::apply`], for rows without alarms.
+    #[cfg(test)]
+    pub(super) fn apply(&mut self, rows: &[Row]) -> Result<()> {
         rows.iter().try_for_each(|row| self.record(row, rows))?;
+        self.check_members()
+    }
+
+    /// Checks the rooms after a group of rows.
+    pub(super) fn check_members(&mut self) -> Result<()> {
         self.all.iter_mut().filter(|(_, room)| !room.is_gone()).try_for_each(|(&id, room)| room.check_members(id))
     }
 
@@ -127,7 +146,8 @@ impl Rooms {
     /// The texts that users have ever posted.
     pub(crate) fn texts(&self) -> impl Iterator<Item = (Position, String)> {
         self.all.iter().flat_map(|(&id, room)| {
-            room.messages.iter().filter(|it| it.sender != 0).map(move |it| ((id, it.number), it.text.clone()))
+            let posts = room.messages.iter().filter(|it| it.sender != 0 && !is_call_to_everybody(&it.text));
+            posts.map(move |it| ((id, it.number), it.text.clone()))
         })
     }
 
@@ -142,7 +162,8 @@ impl Rooms {
     }
 
     /// Records one of the rows of a `group`. [`super::admin`] checks who has caused its audit rows and imports.
-    fn record(&mut self, row: &Row, group: &[Row]) -> Result<()> {
+    pub(super) fn record(&mut self, row: &Row, group: &[Row]) -> Result<()> {
+        self.people.record(row);
         self.versions.record(row)?;
         match *row {
             Row::User { id, ref name } => _ = self.users.insert(name.clone(), id),
@@ -164,6 +185,10 @@ impl Rooms {
                     room.check_membership(user, membership, audits(group).any(|it| it.act == AdminAct::SetRole))?;
                 }
                 room.set_membership(user, membership, changed);
+                if self.has_0_3_rules && !room.row.alarms.is_unused() && !membership.role.is_member() {
+                    let has_heir = room.members().any(|(user, _)| room.may_inherit_alarms(user, &self.people));
+                    room.may_lack_owner |= !has_heir;
+                }
             }
             Row::Floor { room, floor, changed } => {
                 let room = self.all.entry(room).or_default();
@@ -182,7 +207,9 @@ impl Rooms {
                 ensure!(message.number == room.last_number() + 1, "numbers are dense: {message:?} in {conversation}");
                 let role_min = if room.row.announce { Role::Moderator } else { Role::Member };
                 let may_post = room.row.state == RoomState::Live && room.membership(message.sender).role >= role_min;
-                let is_permitted = may_post || message.sender == 0 || has_import(group);
+                // Whoever is in a roll call may call for help, also in an announcement room.
+                let is_permitted =
+                    may_post || message.sender == 0 || has_import(group) || is_call_to_everybody(&message.text);
                 ensure!(is_permitted, "only members post: {message:?} in {:?}", room.row);
                 let is_hidden = (1..=room.membership(message.sender).floor).contains(&message.references.reply_to);
                 ensure!(
@@ -191,9 +218,8 @@ impl Rooms {
                 );
                 room.messages.push(message.clone());
             }
-            Row::Answer { room, user, value } => self.all.entry(room).or_default().alarms.set_record(user, value),
-            Row::AnsweredBy { room, user, moderator } => {
-                self.all.entry(room).or_default().alarms.set_answered_by(user, moderator)
+            Row::AlarmRecord { table, room, user, value } => {
+                self.all.entry(room).or_default().alarms.set_record(table, user, value)
             }
             Row::Edit { position, .. } => self.check_revision(position, None)?,
             Row::Reaction { position, user, .. } => self.check_revision(position, Some(user))?,

@@ -1,6 +1,7 @@
 //! What the oracles learn about a log entry: its commands, and owned copies of the rows that they have changed.
 
 use chat_state::admin::{AuditRow, Flags, Invitation, InvitationFilter, Subject};
+use chat_state::alarm::{Alarm, Attendance};
 use chat_state::message::References;
 use chat_state::op::Tagged;
 use chat_state::room::{Membership, Room};
@@ -13,10 +14,13 @@ use wire::replication::decode;
 use wire::replication::entry::{Entry, Payload};
 use wire::replication::op::Auth;
 use wire::v2::admin::{AdminAct, Setting};
-use wire::v2::alarm::{ALARM_PREFIX, AnswerRecord, DRILL_PREFIX};
-use wire::v2::request::Block;
+use wire::v2::alarm::{ALARM_PREFIX, AnswerRecord, DRILL_PREFIX, HELP_TABLE, LATECOMER_TABLE};
+use wire::v2::request::{Block, Notify};
 
 use super::messages::Position;
+
+/// The tables of the records that belong to alarms. The key of each is the room.
+pub(crate) const ALARM_TABLES: [&str; 4] = [AnswerRecord::TABLE, AnswerRecord::BY_TABLE, HELP_TABLE, LATECOMER_TABLE];
 
 /// The commands of a log entry, whether or not they were refused.
 #[derive(Debug, Default)]
@@ -25,6 +29,8 @@ pub(crate) struct Commands<'a> {
     pub(crate) time_ms: u64,
     /// True time at which the entry is observed.
     pub(crate) true_ms: u64,
+    /// Cluster version under which the entry was written; 0 if it has no batch.
+    pub(crate) cluster_version: u16,
     pub(crate) all: Vec<Command<'a>>,
 }
 
@@ -32,7 +38,7 @@ impl<'a> Commands<'a> {
     /// Decodes an entry. One without a batch has no commands.
     pub(crate) fn of(entry: &'a [u8], true_ms: u64) -> Commands<'a> {
         let Ok(Entry { payload: Payload::Batch(batch), .. }) = decode(entry) else { return Commands::default() };
-        let Batch { time_ms, runs, .. } = decode(batch).expect("nodes log valid batches");
+        let Batch { time_ms, cluster_version, runs, .. } = decode(batch).expect("nodes log valid batches");
         let mut all = Vec::new();
         for run in runs {
             let mut rest = run.commands;
@@ -41,7 +47,7 @@ impl<'a> Commands<'a> {
                 rest = next;
             }
         }
-        Commands { time_ms, true_ms, all }
+        Commands { time_ms, true_ms, cluster_version, all }
     }
 
     /// The writes of one kind, each with its credential.
@@ -110,8 +116,12 @@ pub(crate) enum Row {
     Logout { user: u64, login: Login },
     IdleLogout { user: u64, device: u64 },
     Block { by: u64, user: u64, is_on: bool },
-    Answer { room: u64, user: u64, value: u64 },
-    AnsweredBy { room: u64, user: u64, moderator: u64 },
+    Notify { user: u64, conversation: u64, value: u64 },
+    Webhook { user: u64 },
+    Alarm { room: u64, alarm: Alarm },
+    Attendance { room: u64, number: u64, user: u64, attendance: Attendance },
+    RollCallErased { room: u64, number: u64 },
+    AlarmRecord { table: &'static str, room: u64, user: u64, value: u64 },
     Direct { id: u64, members: Vec<u64> },
     Room { id: u64, room: Room },
     Membership { room: u64, user: u64, membership: Membership, changed: u64 },
@@ -165,12 +175,19 @@ impl Row {
             Change::RecordSet { owner, name: Block::TABLE, key, value, .. } => {
                 Row::Block { by: owner, user: key, is_on: value != 0 }
             }
-            Change::RecordSet { owner, name: AnswerRecord::TABLE, key, value, .. } => {
-                Row::Answer { room: key, user: owner, value }
+            Change::RecordSet { owner, name: Notify::TABLE, key, value, .. } => {
+                Row::Notify { user: owner, conversation: key, value }
             }
-            Change::RecordSet { owner, name: AnswerRecord::BY_TABLE, key, value, .. } => {
-                Row::AnsweredBy { room: key, user: owner, moderator: value }
+            Change::RecordSet { owner, name, key, value, .. } => {
+                let table = ALARM_TABLES.into_iter().find(|table| *table == name)?;
+                Row::AlarmRecord { table, room: key, user: owner, value }
             }
+            Change::WebhookAdded { webhook, .. } => Row::Webhook { user: webhook.user },
+            Change::AlarmSet { room, alarm } => Row::Alarm { room, alarm },
+            Change::AttendanceSet { room, number, user, attendance } => {
+                Row::Attendance { room, number, user, attendance }
+            }
+            Change::RollCallErased { room, number } => Row::RollCallErased { room, number },
             Change::ConversationAdded { id, members, .. } => Row::Direct { id, members: members.into() },
             Change::RoomSet { id, room, .. } => Row::Room { id, room: room.clone() },
             Change::MembershipSet { room, user, membership, changed } => {
@@ -222,6 +239,21 @@ impl Row {
             Change::WriterMoved { writer, .. } => Row::End { writer: writer.device },
             _ => return None,
         })
+    }
+
+    /// The conversation of a row that may concern its alarms.
+    pub(crate) fn conversation(&self) -> Option<u64> {
+        match *self {
+            Row::Room { id: room, .. }
+            | Row::Membership { room, .. }
+            | Row::Message { conversation: room, .. }
+            | Row::Deletion { conversation: room, .. }
+            | Row::Alarm { room, .. }
+            | Row::Attendance { room, .. }
+            | Row::RollCallErased { room, .. }
+            | Row::AlarmRecord { room, .. } => Some(room),
+            _ => None,
+        }
     }
 }
 

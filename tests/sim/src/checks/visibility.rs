@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use anyhow::{Context, Result, ensure};
 use client_core::model;
-use wire::v2::alarm::{Alarm, AnswerRecord};
+use wire::v2::alarm::Alarm;
 use wire::v2::item::{Conversation, Deleted, Message, Record};
 use wire::v2::reply::Changes;
 use wire::v2::{Event, Reply};
@@ -15,6 +15,7 @@ use wire::v2::{Event, Reply};
 use super::messages::Position;
 use super::revisions::Version;
 use super::rooms::{RoomHistory, Rooms};
+use super::rows::ALARM_TABLES;
 
 /// The receiver of frames.
 #[derive(Clone, Copy)]
@@ -128,12 +129,10 @@ impl<'a> Viewer<'a> {
     }
 
     fn record(self, record: &Record<'_>) -> Result<()> {
-        if record.table != AnswerRecord::TABLE {
-            return Ok(());
-        }
-        let is_own =
-            self.rooms.all.get(&record.key).is_some_and(|room| room.alarms.had_record(self.user, record.value));
-        ensure!(is_own, "an answer reaches only its owner's devices: {} has {record:?}", self.user);
+        let Some(table) = ALARM_TABLES.into_iter().find(|table| *table == record.table) else { return Ok(()) };
+        let room = self.rooms.all.get(&record.key);
+        let is_own = room.is_some_and(|room| room.alarms.values(table, self.user).contains(&record.value));
+        ensure!(is_own, "a record of an alarm reaches only its owner's devices: {} has {record:?}", self.user);
         Ok(())
     }
 

@@ -289,7 +289,10 @@ impl Device {
         let is_own_outcome = !has_counted("fault OldProfile");
         match (&asked.command, request, outcome) {
             (_, Some(Request::RollCall(wanted)), Ok(Answer::RollCall(page))) => {
-                answers::check_roll_call(me, wanted.conversation, page, asked.time_ms)
+                answers::check_roll_call(me, &wanted, page, asked.time_ms)
+            }
+            (_, Some(Request::RollCalls(wanted)), Ok(Answer::RollCalls(page))) => {
+                answers::check_list(me, &wanted, page, asked.time_ms)
             }
             (Command::Write(write), Some(Request::Answer(_)), Ok(_)) if is_own_outcome && keeps_all_outcomes() => {
                 answers::check_acknowledged(me, write, asked.time_ms)

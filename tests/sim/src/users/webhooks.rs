@@ -84,13 +84,32 @@ fn check_mentions(room: u64, webhook: u64, owner: u64) -> Result<()> {
 }
 
 /// Posts a text, which is also its idempotency key, to any server. Returns the status.
-pub(super) fn post(code: &Secret, text: &str, rng: &mut Rng) -> Result<u16> {
-    let (mut socket, body) = (dial(pick(rng, &servers::all()).address())?, format!("{{\"text\":{text:?}}}"));
-    socket.set_read_timeout(Some(TIMEOUT))?;
-    let head = format!("Host: localhost\r\nIdempotency-Key: {text}\r\nContent-Length: {}", body.len());
-    socket.write_all(format!("POST /hooks/{} HTTP/1.1\r\n{head}\r\n\r\n{body}", code.as_str()).as_bytes())?;
-    let mut line = [0; "HTTP/1.1 200".len()];
-    socket.read_exact(&mut line)?;
-    let Some(status) = str::from_utf8(&line)?.strip_prefix("HTTP/1.1 ") else { bail!("the answer is not HTTP") };
-    Ok(status.parse()?)
+fn post(code: &Secret, text: &str, rng: &mut Rng) -> Result<u16> {
+    Post { code, query: "", text, idempotency_key: text }.send(rng)
+}
+
+/// A request to a webhook.
+pub(super) struct Post<'a> {
+    pub(super) code: &'a Secret,
+    /// The query of the URL with its question mark, or nothing.
+    pub(super) query: &'a str,
+    pub(super) text: &'a str,
+    pub(super) idempotency_key: &'a str,
+}
+
+impl Post<'_> {
+    /// Sends the request to any server, and returns the status.
+    pub(super) fn send(self, rng: &mut Rng) -> Result<u16> {
+        let Post { code, query, text, idempotency_key } = self;
+        let mut socket = dial(pick(rng, &servers::all()).address())?;
+        socket.set_read_timeout(Some(TIMEOUT))?;
+        let body = format!("{{\"text\":{text:?}}}");
+        let head = format!("Host: localhost\r\nIdempotency-Key: {idempotency_key}\r\nContent-Length: {}", body.len());
+        socket
+            .write_all(format!("POST /hooks/{}{query} HTTP/1.1\r\n{head}\r\n\r\n{body}", code.as_str()).as_bytes())?;
+        let mut line = [0; "HTTP/1.1 200".len()];
+        socket.read_exact(&mut line)?;
+        let Some(status) = str::from_utf8(&line)?.strip_prefix("HTTP/1.1 ") else { bail!("the answer is not HTTP") };
+        Ok(status.parse()?)
+    }
 }

@@ -7,7 +7,7 @@
 //! * [`session`]: a raw session that does it, and checks who is refused.
 //! * [`sources`]: the writes that follow logins at a directory or provider.
 //! * [`backups`]: downloads of backups, and writes that only a node may make.
-//! * [`alarms`]: an administrator who turns alarms on and off, in clusters whose plan has `alarms`.
+//! * [`alarms`]: an administrator who turns alarms on and off, and a bot that raises them, in clusters whose plan has `alarms`.
 //! * [`links`]: guests who race for invitations and reset links.
 
 mod accounts;

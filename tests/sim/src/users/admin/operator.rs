@@ -20,11 +20,11 @@ pub(super) fn set_up(server: &Server) -> Result<()> {
     manage(server, json!({ "action": "set-up", "valid_s": VALID_S }))
 }
 
-/// Adds an account that is an administrator.
-pub(super) fn add_administrator(server: &Server) -> Result<()> {
+/// Adds an account, which may be an administrator.
+pub(super) fn add_account(server: &Server, is_admin: bool) -> Result<()> {
     let account = accounts::new_name();
     let digest = password(&account);
-    manage(server, json!({ "action": "add-account", "account": account, "password_digest": digest, "admin": true }))
+    manage(server, json!({ "action": "add-account", "account": account, "password_digest": digest, "admin": is_admin }))
 }
 
 /// Replaces the default period of devices by one that outlasts any confirmed jump of the clocks during the faults.

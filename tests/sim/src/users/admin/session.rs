@@ -19,7 +19,7 @@ use crate::checks::visibility::Viewer;
 use crate::plan::pick;
 use crate::run_outcome::{count, fail, require};
 use crate::time::ms;
-use crate::users::rooms::session::REFUSALS;
+use crate::users::rooms::session::is_refusal;
 use crate::users::workload::{dial, think_and_continue};
 use crate::watch;
 
@@ -78,7 +78,7 @@ impl Session {
         };
         let request = write.request(self.client.take_seq()).context("an unknown write")?;
         self.client.ask(request, |reply| match reply {
-            Reply::Error(error) if REFUSALS.contains(&error.code) || ADMIN_REFUSALS.contains(&error.code) => Ok(false),
+            Reply::Error(error) if is_refusal(&write, error.code) || ADMIN_REFUSALS.contains(&error.code) => Ok(false),
             Reply::Error(error) => bail!("to {write:?}: {error:?}"),
             _ => Ok(true),
         })

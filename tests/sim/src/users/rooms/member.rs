@@ -17,7 +17,7 @@ use wire::v2::request::{self, History, Members, Page, Receipts, Revisions, Searc
 use wire::v2::{Code, Reply, Request};
 
 use super::actions::{Actor, MEMBERS, deletable};
-use super::alarms;
+use super::roll_calls;
 use super::session::Session;
 use crate::checks::caches;
 use crate::plan::pick;
@@ -70,7 +70,7 @@ pub(super) fn catch_up(index: usize, address: SocketAddr) -> Result<()> {
     ids.iter().try_for_each(|&id| member.recount(id))?;
     caches::compare(&watch::rooms(), &lock(member.model))?;
     caches::compare_list(&watch::rooms(), &lock(member.model))?;
-    alarms::audit(&mut member.session)?;
+    roll_calls::audit(&mut member.session)?;
     ids.iter().try_for_each(|&id| member.audit(id))
 }
 

@@ -2,7 +2,7 @@
 //!
 //! * [`actions`]: what devices and raw clients do.
 //! * [`revisions`]: what they do with single messages.
-//! * [`alarms`]: what they do about alarms; [`answers`] checks what they are told.
+//! * [`alarms`]: what they do about alarms; [`roll_calls`] reads, and [`answers`] checks what they are told.
 //! * [`session`]: a raw session whose frames are checked.
 //! * [`member`]: raw clients that feed the client library's model with late replies.
 //! * [`follower`]: a bot with `hello.all`.
@@ -14,6 +14,7 @@ pub(crate) mod answers;
 mod follower;
 mod member;
 mod revisions;
+mod roll_calls;
 pub(crate) mod session;
 
 use std::net::SocketAddr;
