@@ -94,7 +94,7 @@ fn apply_batch<S: Rows>(
     if batch.cluster_version > supported {
         return Err(EntryError::ClusterVersion { got: batch.cluster_version, supported });
     }
-    upgrade(state, batch.cluster_version)?;
+    upgrade(state, &batch)?;
     let mut outcomes = Vec::with_capacity(batch.runs.len());
     for run in &batch.runs {
         let of_run = apply_run(state, &batch, run)?;

@@ -4,6 +4,7 @@ mod alerts;
 mod duty;
 mod powers;
 mod roll_calls;
+mod upgrade;
 
 use chat_state::alarm::{Alarm, AnswerCounts};
 use chat_state::features::{AnswerAlarm, PostWebhook, RaiseAlarm};
