@@ -155,6 +155,16 @@ fn data_directory_opens() {
 }
 
 #[test]
+fn open_alarm_is_taken_over_without_a_write_of_any_user() {
+    for release in releases("data").filter(|release| release.path("roll-call.csv").exists()) {
+        release.server().start(None);
+        let state = rusqlite::Connection::open(release.path("data/state.db")).unwrap();
+        let is_listed = || state.query_row("SELECT count(*) > 0 FROM attendance", [], |row| row.get(0)).unwrap();
+        wait_until("a roll call", is_listed);
+    }
+}
+
+#[test]
 fn log_replays_to_the_same_contents() {
     for release in releases("data") {
         fs::rename(release.path("early-state.db"), release.path("data/state.db")).unwrap();

@@ -49,6 +49,8 @@ impl Checks {
 
 async fn check<C: Cluster>(backend: Backend<C>, alarms: Vec<OpenAlarm>, online: BTreeSet<u64>) {
     let is_push_on = backend.cluster.push_settings().is_ok_and(|settings| settings.is_on());
+    // An alarm that was open during an upgrade is pushed only after the next write, which must not be left to a user.
+    let awaits_upgrade = backend.queries.run(|reader| reader.awaits_upgrade()).await.unwrap_or(false);
     for OpenAlarm { room, number } in alarms {
         // The next check makes up for a query or a write that fails.
         let Ok(missing) = backend.queries.run(move |reader| reader.missing(room, number)).await else { return };
@@ -57,7 +59,7 @@ async fn check<C: Cluster>(backend: Backend<C>, alarms: Vec<OpenAlarm>, online: 
             (is_reached == is_unreachable).then_some((user, !is_reached))
         });
         let people = Vec::from_iter(changed.take(ROOM_MEMBERS_MAX as usize));
-        if !people.is_empty() {
+        if awaits_upgrade || !people.is_empty() {
             let _ = backend.write(Auth::Operator, &EncodedOp::new(&NoteUnreachable { room, number, people })).await;
         }
     }

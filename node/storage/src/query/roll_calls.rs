@@ -3,6 +3,7 @@
 use chat_state::alarm::{Alarm, AnswerCounts, Attendance};
 use chat_state::features::blocks::Contact;
 use chat_state::state::Person;
+use node_base::tunables::cluster_version;
 use wire::limits::ALARM_TEXT_BYTES_MAX;
 use wire::replication::command::AlarmRefusal;
 use wire::v2::alarm::{ALARM_PREFIX, AlarmAnswer, AlarmMode};
@@ -11,6 +12,7 @@ use wire::v2::room::Role;
 
 use super::rooms::Joined;
 use super::{QueryError, StateReader};
+use crate::machine::progress::Progress;
 use crate::tables::alarms;
 use crate::tables::attendance::{self, ATTENDANCE, attendance_at};
 use crate::tables::rows::{Prepared as _, capped, person_at, postcard_at, sql, u64_at};
@@ -165,6 +167,11 @@ impl StateReader {
         let more = listed.len() > count;
         listed.truncate(count);
         Ok(Some((listed, more)))
+    }
+
+    /// Whether the latest entry was written by an earlier release than this one. Its alarms then have no roll calls yet.
+    pub fn awaits_upgrade(&self) -> Result<bool, QueryError> {
+        Ok(Progress::load(&self.connection)?.is_some_and(|progress| progress.cluster_version < cluster_version()))
     }
 
     /// The people in a roll call who have not answered.

@@ -99,7 +99,7 @@ fn rings<S: State>(state: &S, at: Context, room: u64, alert: &Alert) -> Result<b
     for &key in firing {
         let is_news = match state.alarm_of_alert(room, at.user, key)? {
             // A monitor that reports the end of one fault lists those that go on. They are not its news.
-            Some(alarm) => recovered.is_empty() && !covers_repeat(&alarm, at),
+            Some(alarm) => recovered.is_empty() && !covers_repeat(state, at, room, &alarm)?,
             None => true,
         };
         if is_news {
@@ -109,13 +109,15 @@ fn rings<S: State>(state: &S, at: Context, room: u64, alert: &Alert) -> Result<b
     Ok(false)
 }
 
-/// Whether the fault that has raised `alarm` stays quiet if it is reported again. A roll call that was left open does not
-/// keep it quiet once it has stopped ringing.
-pub(crate) fn covers_repeat(alarm: &Alarm, at: Context) -> bool {
-    match alarm.end {
+/// Whether the fault that has raised `alarm` stays quiet if it is reported again. An alarm that was left open does not keep it
+/// quiet once it has stopped ringing, or has nobody left to ring.
+pub(crate) fn covers_repeat<S: State>(state: &S, at: Context, room: u64, alarm: &Alarm) -> Result<bool, S::Error> {
+    Ok(match alarm.end {
         Some(end) => at.time_ms.abs_diff(end.time_ms) < QUIET_MS,
-        None => alarm.is_ringing(at.time_ms),
-    }
+        None => {
+            alarm.is_ringing(at.time_ms) && state.alerted(room, alarm.number)?.iter().any(|&user| user != alarm.sender)
+        }
+    })
 }
 
 /// Records that faults of `at.user` have rung with the alarm `number`, or with `None` that they are over.

@@ -23,6 +23,8 @@ pub(crate) enum RateLimit {
     Alarms,
     /// Drills have their own, so that they never use up that of real alarms.
     Drills,
+    /// Calls for help that ring everybody, which the caller's earlier alarms must not silence.
+    CallsForHelp,
     /// Under the rules of release 0.2.0, all webhooks that the user has added to a room share one.
     Webhooks {
         room: u64,
@@ -35,6 +37,7 @@ impl RateLimit {
         let (table, key) = match self {
             RateLimit::Alarms => (OF_USERS, 0),
             RateLimit::Drills => (OF_USERS, 1),
+            RateLimit::CallsForHelp => (OF_USERS, 2),
             RateLimit::Webhooks { room } => (OF_WEBHOOKS, room),
         };
         let mut debt_ms = table.get(state, user, key)?.saturating_sub(at.time_ms);

@@ -32,7 +32,7 @@ pub(super) fn announce<S: State>(
     }
 
     // The only moderator may be the one who needs help.
-    if !is_heard && member == at.user && !alarm.is_drill && RateLimit::Alarms.take(state, at, member)? {
+    if !is_heard && member == at.user && !alarm.is_drill && RateLimit::CallsForHelp.take(state, at, member)? {
         raise::post(state, at, room, CALL_TO_EVERYBODY, alarm.settings, false)?;
     }
     Ok(())

@@ -112,12 +112,14 @@ impl RaiseAlarm<'_> {
         let Some(key) = chosen_key.or_else(|| is_from_program.then(|| AlertKey::of(self.text))) else {
             return Ok(None);
         };
-        match state.alarm_of_alert(self.room, at.user, key)?.filter(|alarm| alerts::covers_repeat(alarm, at)) {
-            Some(alarm) if alarm.end.is_none() => refuse(AlarmRefusal::AlreadyRinging),
+        if let Some(alarm) = state.alarm_of_alert(self.room, at.user, key)?
+            && alerts::covers_repeat(state, at, self.room, &alarm)?
+        {
+            require(alarm.end.is_some(), AlarmRefusal::AlreadyRinging)?;
             // Without a chosen key, the same text after an answer may be the second press of a button.
-            Some(_) if chosen_key.is_some() => refuse(AlarmRefusal::JustAnswered),
-            Some(_) | None => Ok(Some(key)),
+            require(chosen_key.is_none(), AlarmRefusal::JustAnswered)?;
         }
+        Ok(Some(key))
     }
 }
 

@@ -104,12 +104,14 @@ impl Scope<'_> {
 
     /// The alarm that makes a report of `fault` a repeat. A fault is forgotten with the message and with the roll call.
     fn alarm_that_covers(self, fault: &Fault) -> Option<Alarm> {
-        let alarm = self.room.alarms.alarm_of(fault).filter(|known| !known.is_erased)?.alarm;
+        let known = self.room.alarms.alarm_of(fault).filter(|known| !known.is_erased)?;
+        let alarm = known.alarm;
         let is_expired = alarm.number <= self.room.row.retention.floor;
         let has_message = !is_expired && self.room.message(alarm.number).is_some_and(|posted| posted.deleted.is_none());
         let now_ms = self.commands.time_ms;
         let is_recent = match alarm.end {
             Some(end) => now_ms.abs_diff(end.time_ms) < QUIET_MS,
+            None if self.candidates(known).next().is_none() => false,
             None => alarm.settings.mode == AlarmMode::FirstAnswer || now_ms.abs_diff(alarm.time_ms) < ALARM_RINGING_MS,
         };
         (has_message && is_recent).then_some(alarm)

@@ -69,7 +69,7 @@ impl Scope<'_> {
     }
 
     /// Ids of the people besides its sender who can still see and answer an alarm.
-    fn candidates(self, open: &TrueAlarm) -> impl Iterator<Item = u64> {
+    pub(super) fn candidates(self, open: &TrueAlarm) -> impl Iterator<Item = u64> {
         open.people.keys().copied().filter(move |&user| {
             let own = self.room.membership(user);
             user != open.alarm.sender

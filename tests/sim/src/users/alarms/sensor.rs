@@ -11,9 +11,6 @@ use crate::watch::messages;
 /// Names of faults. There are so few that senders repeat their own, and use those of others.
 pub(in crate::users) const KEYS: [&str; 2] = ["freezer-1", "freezer-2"];
 
-/// Whether posts to webhooks use `?key=` and `?status=`. Turn this on once the HTTP server reads them.
-const POSTS_HAVE_REPORTS: bool = false;
-
 /// A text, and what its sender says that it reports.
 #[derive(Clone)]
 pub(in crate::users) struct Alert {
@@ -38,7 +35,6 @@ impl Sensor {
         let firing = Some(Report::Firing(key));
         let report =
             pick(rng, &[None, None, firing, firing, firing, Some(Report::Resolved(key)), Some(Report::Pressed)]);
-        let report = report.filter(|_| POSTS_HAVE_REPORTS);
         self.repeat(rng).unwrap_or_else(|| {
             let text = messages().write(self.actor.device, [self.actor.account, ROOM], 0);
             self.add(Alert { text, report })

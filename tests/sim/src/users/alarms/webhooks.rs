@@ -51,9 +51,9 @@ pub(super) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
 fn post(code: &Secret, Alert { text, report }: &Alert, rng: &mut Rng) -> Result<()> {
     let query = match report {
         None => String::new(),
-        Some(Report::Firing(key)) => format!("?key={key}"),
-        Some(Report::Resolved(key)) => format!("?key={key}&status=resolved"),
-        Some(Report::Pressed) => "?status=pressed".into(),
+        Some(Report::Firing(key)) => format!("?alert-key={key}"),
+        Some(Report::Resolved(key)) => format!("?alert-key={key}&alert-status=resolved"),
+        Some(Report::Pressed) => "?alert-status=pressed".into(),
     };
     // A repeat is no retry, so it has another idempotency key.
     let idempotency_key = rng.u64(..).to_string();

@@ -43,3 +43,21 @@ fn alarm_that_could_reach_nobody_is_refused() {
     assert_eq!(f.write(HEAD, raise("")), not(AlarmRefusal::Nobody));
     assert!(f.post_webhook("-60 °C"));
 }
+
+#[test]
+fn repeat_rings_a_new_crew_once_the_old_one_has_left() {
+    let mut f = alarm_room(PRIVATE, FirstAnswer);
+    let mut sensor = f.add_board();
+    let report = request::RaiseAlarm { conversation: ROOM, text: "-60 °C", key: "freezer", ..Default::default() };
+    let report = report.prepare().unwrap();
+    sensor.write(&mut f, report.clone());
+    f.accept(HEAD, ops::set_role(ROOM, &[EVE], Role::Member));
+    f.accept(HEAD, ops::set_role(ROOM, &[EVE], Role::Owner));
+    assert_eq!(sensor.write(&mut f, report.clone()), not(AlarmRefusal::AlreadyRinging));
+
+    for user in [ANN, BEN, HEAD] {
+        f.accept(user, ops::set_role(ROOM, &[user], Role::Out));
+    }
+    sensor.write(&mut f, report);
+    assert_eq!(f.pushed_to(), [EVE]);
+}

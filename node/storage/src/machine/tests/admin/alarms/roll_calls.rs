@@ -127,6 +127,14 @@ fn call_of_the_only_moderator_rings_everybody() {
 }
 
 #[test]
+fn call_of_the_only_moderator_rings_even_after_several_alarms() {
+    let mut f = alarm_room(PRIVATE, RollCall);
+    let [.., number] = [f.raise(HEAD), f.raise(HEAD), f.raise(HEAD)];
+    f.accept(HEAD, answer(number, NeedsHelp));
+    assert!(f.open_alarm().unwrap() > number);
+}
+
+#[test]
 fn past_roll_call_keeps_its_answers_and_who_was_unreachable_until_an_owner_erases_it() {
     let mut f = alarm_room(PRIVATE, RollCall);
     let number = f.raise(ANN);
