@@ -31,13 +31,14 @@ use super::{export, readers};
 const NAMES: [&str; 4] = ["ann", "bob", "cat", "dan"];
 
 /// Ops that concern the servers, or whose state an export omits: devices, invitations, reports, unsent files, the
-/// message at which a mark as unread begins, and the answers to alarms.
+/// message at which a mark as unread begins, the keys of alerts, and roll calls.
 const NOT_DRAWN: &str =
     "reauthenticate signup register set_up import void login login_legacy add_device resume revoke bind_address \
     password rehash reset invite accept report upload discard forget_files
     quiet_hours set_push sign_in login_link reset_second_factor external restore_access count_attempt accept_attempt
     follow_source reserve_for_directory claim_reservation provider_sign_in
-    checkpoint_date confirm_date request_backup download_backup record_replacement mark_unread_from board answer";
+    checkpoint_date confirm_date request_backup download_backup record_replacement mark_unread_from board answer
+    alarm_with_key post_webhook_alert note_unreachable erase_roll_call";
 
 /// A write of any kind that changes what users see. Many are refused, which does no harm.
 fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> EncodedOp {

@@ -111,6 +111,8 @@ pub(super) enum Priority {
 }
 
 impl Priority {
+    const COUNT: usize = Priority::LargeRoom as usize + 1;
+
     /// The shortest interval between a push and the next one to the same device about the same conversation.
     fn merge_interval(self) -> Duration {
         match self {
@@ -193,7 +195,7 @@ struct Scheduled {
 #[derive(Default)]
 struct Service {
     /// The queued pushes to this service, in one set for each [`Priority`].
-    waiting: [BTreeSet<Scheduled>; 5],
+    waiting: [BTreeSet<Scheduled>; Priority::COUNT],
     requests_in_flight: usize,
     /// The temporary failures since the service last gave a final answer; `None` if there were none.
     failures: Option<FailureStreak>,

@@ -17,6 +17,7 @@ use proto::{legacy, v2 as pb};
 use wire::codec::Codec;
 use wire::device::{Event, Key, Sealed, To};
 use wire::limits::FRAME_BYTES_MIN;
+use wire::samira2::PREFACE;
 use wire::serial::{Caller, LinkKey, Packet};
 use wire::time::Millis;
 use wire::v2::alarm::{Alarm, AlarmAnswer, AlarmMode};
@@ -306,6 +307,8 @@ struct Link {
     caller: Caller,
     incoming: Packet,
     received: VecDeque<u8>,
+    /// The node sends its preface only with the welcome, while [`Client`] waits for it first. So `received` begins with one.
+    preface_bytes_left: usize,
     began: Instant,
 }
 
@@ -313,7 +316,8 @@ impl Link {
     fn new(socket: TcpStream, key: &Key) -> Self {
         socket.set_nonblocking(true).unwrap();
         let caller = Caller::new(key.device, LinkKey(key.link), 1);
-        Self { socket, caller, incoming: Packet::default(), received: VecDeque::new(), began: now() }
+        let received = VecDeque::from(PREFACE);
+        Self { socket, caller, incoming: Packet::default(), received, preface_bytes_left: PREFACE.len(), began: now() }
     }
 
     /// Handles the bytes that have arrived, and transmits what is due.
@@ -327,7 +331,10 @@ impl Link {
         };
         for &byte in &bytes[..count] {
             if let Some(content) = self.incoming.handle_byte(byte) {
-                self.received.extend(self.caller.handle_packet(content, now));
+                let bytes = self.caller.handle_packet(content, now);
+                let (preface, frames) = bytes.split_at(self.preface_bytes_left.min(bytes.len()));
+                self.preface_bytes_left -= preface.len();
+                self.received.extend(frames);
             }
         }
         self.socket.write_all(self.caller.poll_transmit(now, &mut Packet::default())).unwrap();

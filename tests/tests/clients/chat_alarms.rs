@@ -171,6 +171,7 @@ fn call_for_help_is_followed_and_the_record_is_kept_until_it_is_erased() {
     let number = next_object(&tail.lines, "alarm")["number"].take();
     run(&bob, "alarm answer help").done();
     assert_eq!(next_object(&tail.lines, "roll_call_entry")["username"], "bob");
+    drop(tail);
 
     run(&ann, "alarm end").done();
     let answers = column(&ann, &format!("alarm history ship {number}"), "roll_call_entry", "answer");
