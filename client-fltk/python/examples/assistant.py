@@ -78,4 +78,4 @@ def answer(question: Message) -> None:
     reply.edit(text.strip() or "I have no answer.", mentions=[])
 
 
-bot.run()
+bot.run(workers=32)

@@ -19,6 +19,7 @@ from ._client import Client
 from ._concurrent import run_all
 from ._deadline import NEVER
 from ._dispatcher import Dispatcher
+from ._echo import offers_mention_of_everybody
 from ._errors import NO_SUCH_CONVERSATION, FatalError, Refused
 from ._feed import Feed
 from ._files import caption
@@ -132,11 +133,11 @@ class Bot(Client):
 
         return register
 
-    def run(self, *, workers: int = 32) -> None:
+    def run(self, *, workers: int = 1) -> None:
         """Runs the handlers until `close` or Ctrl-C. Logs to standard error unless logging is configured.
 
-        The events of one conversation are handled in order, and up to `workers` conversations at the same time. With
-        `workers=1`, all handlers run on the calling thread.
+        Handlers run one at a time, on the calling thread. With more `workers`, that many conversations are handled at
+        the same time, on threads. The events of one conversation are always handled in order.
         """
         if workers < 1:
             raise ValueError("`workers` must be at least 1")
@@ -226,6 +227,7 @@ class Bot(Client):
             return
         self._handling.event = event
         self._handling.writes = Counter()
+        self._handling.may_echo_everybody = offers_mention_of_everybody(call.args[0])
         try:
             call()
         finally:
@@ -235,7 +237,7 @@ class Bot(Client):
                 self._store.finish(event)
                 self.close()
 
-    def _prepare_message(self, event: Event) -> Callable[[], object] | None:
+    def _prepare_message(self, event: Event) -> partial[object] | None:
         message = self._message_of(event)
         found = self._match(message.text) if message else None
         if message is None or found is None:
@@ -243,7 +245,7 @@ class Bot(Client):
         match, handler = found
         return partial(handler, replace(message, match=match))
 
-    def _prepare_reaction(self, event: Event) -> Callable[[], object] | None:
+    def _prepare_reaction(self, event: Event) -> partial[object] | None:
         for emoji, handler in self._reaction_handlers:
             if emoji is None or _unqualified(emoji) == _unqualified(event.emoji):
                 message = self._message_of(event)
@@ -253,7 +255,7 @@ class Bot(Client):
                 return partial(handler, Reaction(message, person, event.emoji, event.on))
         return None
 
-    def _prepare_membership(self, event: Event) -> Callable[[], object] | None:
+    def _prepare_membership(self, event: Event) -> partial[object] | None:
         if not self._membership_handlers:
             return None
         summary = find_conversation(self._backend, event.conversation, NEVER) or {}
@@ -266,7 +268,7 @@ class Bot(Client):
         )
         return partial(self._membership_handlers[0], membership)
 
-    def _prepare_alarm(self, event: Event) -> Callable[[], object] | None:
+    def _prepare_alarm(self, event: Event) -> partial[object] | None:
         if not self._alarm_handlers:
             return None
         alarm = self._find_alarm(event.conversation, event.number, NEVER)

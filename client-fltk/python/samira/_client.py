@@ -42,6 +42,8 @@ class _Handling(threading.local):
     event: Event | None = None
     writes: Counter[str]
     closes_bot = False
+    # Whether a mention of everybody in a text may be the words of somebody else.
+    may_echo_everybody = False
 
 
 class Client:
@@ -71,8 +73,8 @@ class Client:
 
         `text` has at most 65,536 bytes, and there are at most 10 `files`. `reply_to` is the number of a message.
         `mentions` has at most 32 people or user ids, where 0 stands for everybody. Without it, `@name` and `@all` in
-        the text mention people, as in any client. `timeout` is in seconds, includes connecting and uploading, and
-        replaces that of the bot.
+        the text mention people, as in any client, unless `@all` may repeat the event that is being handled. `timeout`
+        is in seconds, includes connecting and uploading, and replaces that of the bot.
         """
         deadline = self._deadline(timeout)
 
@@ -278,6 +280,9 @@ class Client:
         if count := len(found.get("unreached", [])):
             log.warning("%d @word(s) of a message in conversation %d will notify nobody", count, conversation)
         users: list[int] = found.get("mentions", [])
+        if _EVERYBODY in users and self._handling.event and self._handling.may_echo_everybody:
+            log.warning("not mentioning everybody in conversation %d, because that may be an echo", conversation)
+            users.remove(_EVERYBODY)
         return users
 
     def _edit(self, message: MessageRef, text: str, mentions: Sequence[Person | int] | None) -> None:

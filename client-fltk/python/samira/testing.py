@@ -49,7 +49,7 @@ class FakeBot(Bot):
             raise ValueError(f"{path} must create one samira.Bot, but has created {len(bots)}")
         return bots[0]
 
-    def run(self, *, workers: int = 32) -> None:
+    def run(self, *, workers: int = 1) -> None:
         """Returns at once, because the `receive…` methods run the handlers."""
 
     def add_person(self, username: str) -> int:

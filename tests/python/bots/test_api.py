@@ -415,7 +415,7 @@ def crash(message):
         open("crashed", "w").close()
         os.kill(os.getpid(), signal.SIGKILL)
 
-bot.run()
+bot.run(workers=32)
 """
 
 EXITING = """
@@ -435,7 +435,7 @@ def exit(message):
     exiting.put(threading.current_thread())
     sys.exit(3)
 
-bot.run()
+bot.run(workers=32)
 """
 
 TERMINATED = """
@@ -500,7 +500,7 @@ class Handlers(LabTest):
             release.wait()
             message.reply(message.match[1])
 
-        runner = self.start(bot, workers=1)
+        runner = self.start(bot)
         direct = self.ann.open(self.bot_name)
         self.ann.say(direct, "!echo first")
         deleted = self.ann.say(self.lab, "!echo deleted")

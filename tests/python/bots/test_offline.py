@@ -70,6 +70,18 @@ class Manual(unittest.TestCase):
         [welcome] = bot.receive_membership("bob", "lab @all")
         self.assertFalse(welcome.mentions_everyone)
 
+    def test_an_echo_does_not_mention_everybody(self):
+        bot = FakeBot("bot")
+        bot.on_message("!echo (.*)")(lambda message: message.reply(message.match[1].strip("`")))
+        bot.on_message("!deploy")(lambda message: message.reply("@all Deploying"))
+        bot.on_message("!relay .*")(lambda message: message.reply(message.text, mentions=[0]))
+        for word in ["@here", "@all", "`@Channel`", "\N{FULLWIDTH COMMERCIAL AT}everyone"]:
+            [echo] = bot.receive(f"!echo {word}", room="lab")
+            self.assertFalse(echo.mentions_everyone, word)
+        for command in ["!deploy", "!relay @here"]:
+            [answer] = bot.receive(command, room="lab")
+            self.assertTrue(answer.mentions_everyone, command)
+
     def test_an_empty_variable_counts_as_unset(self):
         commands = [[sys.executable, "-B", EXAMPLES / "poll.py"]]
         # The lints run this file on Python 3.9, where `samira-mcp` does not start.
