@@ -40,6 +40,8 @@ pub(super) fn marks(line: &str) -> Vec<(Range<usize>, Mark)> {
     let mut marks = Vec::new();
     let mut label = None;
     let mut depth = 0;
+    // The latest sequence of asterisks and tildes, in any mixture.
+    let mut signs = 0..0;
     let mut next = 0;
     while let Some(found) = line[next..].find(['*', '~', '`', '[', ']', '(', ')']) {
         work::add(found);
@@ -49,11 +51,16 @@ pub(super) fn marks(line: &str) -> Vec<(Range<usize>, Mark)> {
         let before = &line[..run.start];
         let after = &line[run.end..];
         next = end;
+        if line[start..].starts_with(['*', '~']) {
+            signs = if signs.end == start { signs.start..end } else { start..end };
+        }
         let mut emphasis = |mark: Mark, range: Range<usize>| {
             let slot = &mut open[mark as usize];
             // A mark cannot close a style that was opened outside its parentheses. This keeps `*p = (char*) q` plain.
             let closes = |(first, outer): &mut (Range<usize>, isize)| {
-                depth <= *outer && may_close(mark, &line[first.end..start], after)
+                // The styled text must contain something besides marks, or all of it would disappear.
+                let has_content = first.end < signs.start;
+                has_content && depth <= *outer && may_close(mark, &line[first.end..start], after)
             };
             match slot.take_if(closes) {
                 Some((first, _)) => marks.extend([(first, mark), (range, mark)]),
@@ -141,6 +148,4 @@ fn may_close(mark: Mark, styled: &str, after: &str) -> bool {
             // Text between two slashes is a glob pattern, as in `**/build/**`.
             _ => !(after.starts_with(continues_word) || styled.starts_with('/') && styled.ends_with('/')),
         }
-        // The styled text must contain something besides marks, or all of it would disappear.
-        && styled.chars().inspect(|_| work::add(1)).any(|c| !matches!(c, '*' | '~'))
 }

@@ -212,9 +212,9 @@ const FRAGMENTS: &[&str] = &[
     "שם", "重", "ที่", "\u{301}", "\u{200d}", "\u{202e}", "\u{2029}", "🇩",
 ];
 
-/// Returns the parser's steps for a message of `count` copies of `fragment`, followed by `count` plain lines.
-fn parsing_steps(fragment: &str, count: usize) -> usize {
-    let text = fragment.repeat(count) + &"a\n".repeat(count);
+/// Returns the parser's steps for a message of a `prefix`, `count` copies of `fragment`, and `count` plain lines.
+fn parsing_steps(prefix: &str, fragment: &str, count: usize) -> usize {
+    let text = [prefix, &fragment.repeat(count), &"a\n".repeat(count)].concat();
     work::take();
     let formatted = Formatted::parse(&text);
     assert!(formatted.text.len() <= text.len(), "{fragment:?}");
@@ -223,11 +223,30 @@ fn parsing_steps(fragment: &str, count: usize) -> usize {
 
 /// Four times the text takes about 4 times the steps if parsing is linear, and up to 16 times if it is quadratic. The
 /// texts are small enough to stay below [`PARTS_MAX`], at which the parser would stop early.
+#[track_caller]
+fn check_linear(prefix: &str, fragment: &str) {
+    let small = parsing_steps(prefix, fragment, 50);
+    let large = parsing_steps(prefix, fragment, 200);
+    assert!(small > 0 && large <= 5 * small, "{prefix:?}, {fragment:?}: {small} steps, and {large} for 4 times the text");
+}
+
 #[test]
-fn parsing_is_linear() {
-    for fragment in FRAGMENTS {
-        let small = parsing_steps(fragment, 50);
-        let large = parsing_steps(fragment, 200);
-        assert!(small > 0 && large <= 5 * small, "{fragment:?}: {small} steps, and {large} for four times the text");
+fn parsing_is_linear_for_every_pair_of_fragments() {
+    for first in FRAGMENTS {
+        for second in FRAGMENTS {
+            check_linear("", &[*first, second].concat());
+            check_linear(first, second);
+        }
+    }
+}
+
+#[test]
+fn parsing_is_linear_for_random_fragments() {
+    let mut rng = fastrand::Rng::with_seed(1);
+    let mut text = |count_max: usize| -> String {
+        (0..rng.usize(1..=count_max)).map(|_| FRAGMENTS[rng.usize(..FRAGMENTS.len())]).collect()
+    };
+    for _ in 0..1000 {
+        check_linear(&text(3), &text(4));
     }
 }
