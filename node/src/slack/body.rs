@@ -5,6 +5,8 @@ use std::fmt::Write as _;
 
 use serde_json::{Map, Value, json};
 
+use super::secrets;
+
 /// The keys under which senders other than Slack's put their text.
 pub(super) const MESSAGE_KEYS: [&str; 4] = ["message", "msg", "content", "body"];
 
@@ -65,7 +67,7 @@ pub(super) fn parse(body: &[u8]) -> Result<Body, BodyError> {
     if body.contains('\0') {
         return Err(BodyError::Binary);
     }
-    Ok(json!({"message": body}).into())
+    Ok(json!({"message": secrets::hide_in_form(body)}).into())
 }
 
 /// Parses what may be JSON or plain text. Returns `None` for plain text, and an error only for a malformed JSON object.
@@ -229,7 +231,7 @@ fn parse_leniently(json: &str) -> serde_json::Result<Body> {
     let compact = json.replace(' ', "").replace('\'', "\"");
     let has_text_field = MESSAGE_KEYS.iter().chain(&["text"]).any(|key| compact.contains(&format!("{key}\":\"")));
     if has_text_field && json.ends_with('}') {
-        return Ok(json!({"text": json, "mrkdwn": false}).into());
+        return Ok(json!({"text": secrets::hide_in_json(json), "mrkdwn": false}).into());
     }
     Err(error)
 }

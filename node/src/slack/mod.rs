@@ -4,6 +4,7 @@
 //!
 //! * [`body`]: reads the body of a webhook request, which is JSON, a form or plain text.
 //! * [`webhook`]: turns that body into one message.
+//! * [`secrets`]: hides the credentials in what is shown as it was sent.
 //! * [`alert`]: derives what the request reports to an alarm room.
 //! * [`payload`], [`blocks`], [`rich_text`]: flatten a message of Slack with its attachments and blocks.
 //! * [`markup`], [`emoji`]: convert Slack's mrkdwn and Mattermost's Markdown.
@@ -17,6 +18,7 @@ pub(crate) mod emoji;
 pub(crate) mod markup;
 pub(crate) mod payload;
 mod rich_text;
+mod secrets;
 #[cfg(test)]
 mod tests;
 pub(crate) mod webhook;

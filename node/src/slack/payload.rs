@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::compose::{bold, gap_before, inline_code};
 use super::markup::{Converter, Directory, link};
+use super::secrets;
 
 /// Types of blocks that do not repeat the `text` of their message.
 const BLOCKS_WITHOUT_TEXT: [&str; 8] =
@@ -130,7 +131,7 @@ impl<'d> Message<'d> {
             let title = self.convert(&field["title"]);
             let value = match &field["value"] {
                 nested if nested.is_array() || nested.is_object() && nested.get("text").is_none() => {
-                    inline_code(&nested.to_string())
+                    inline_code(&secrets::hide_in_json(&nested.to_string()))
                 }
                 value => self.convert(value),
             };

@@ -386,6 +386,31 @@ fn keys_beside_a_message_are_shown() {
 }
 
 #[test]
+fn secrets_of_the_sender_are_never_shown() {
+    let too_long_to_indent = json!({"values": vec![1; 20_000], "secret": "s3cr3t", "host": "db1"}).to_string();
+    for body in [
+        r#"{"host": "db1", "secret": "s3cr3t", "token" : "s3cr3t"}"#,
+        r#"[{"host": "db1", "db": {"accessToken": "s3cr3t\"", "X-API-Key": "s3cr3t", "credentials": {"a": "s3cr3t"}}}]"#,
+        r#"{"message": "db1", "client_secret": "s3cr3t", "login": {"PASSWORD": "s3cr3t"}}"#,
+        r#"{"attachments": [{"fields": [{"title": "db1", "value": {"token": "s3cr3t"}}]}]}"#,
+        r#"{"text": "db1 is 19" wide", "token": "s3cr3t"}"#,
+        "{'host': 'db1', 'secret': 's3cr3t'}",
+        "host=db1&api_key=s3cr3t",
+        &too_long_to_indent,
+    ] {
+        let text = posted(body);
+        assert!(text.contains("db1") && !text.contains("s3cr3t"), "{text}");
+    }
+}
+
+#[test]
+fn what_only_resembles_a_secret_is_shown() {
+    let body = r#"{"token_count": 5, "bypass": "on", "has_password": true, "note": "a \"token\": 1", "key": "LAB-7"}"#;
+    assert!(!posted(body).contains("[hidden]"));
+    assert_eq!(posted("the new password=short"), "the new password=short");
+}
+
+#[test]
 fn unknown_json_is_shown_as_code() {
     assert_eq!(
         posted(r#"{"z":1.10,"id":123456789012345678901234,"a":["\u00e4 \"@all\", ```",{}],"e":[]}"#),

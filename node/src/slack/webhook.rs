@@ -10,9 +10,9 @@ use wire::v2::item::MENTION_ALL;
 use super::alert::{self, alertmanager::Group};
 use super::body::{self, Body, BodyError, MESSAGE_KEYS};
 use super::compose::{bold, code_block, inline_code};
-use super::emoji;
 use super::markup::link;
 use super::payload::{Message, dot, first_text, items, text_of};
+use super::{emoji, secrets};
 
 /// The last line of a message that was too long.
 const CUT: &str = "\n[The rest was cut, because it is too long for one message.]";
@@ -25,9 +25,9 @@ const TITLE_KEYS: [&str; 2] = ["title", "subject"];
 /// Keys with the author of a bridged message, in Slack and Discord, and in Rocket.Chat.
 const AUTHOR_KEYS: [&str; 2] = ["username", "alias"];
 
-/// Keys that tell another service how to deliver a message, or who may send it. They are not a part of the message.
-const DELIVERY_KEYS: &str = "allowed_mentions api_key avatar avatar_url channel extras flags icon icon_emoji icon_url key \
-    link_names markdown mrkdwn parse password priority secret thread_id token topic tts version wait";
+/// Keys that tell another service how to deliver a message. They are not a part of the message.
+const DELIVERY_KEYS: &str = "allowed_mentions avatar avatar_url channel extras flags icon icon_emoji icon_url key link_names \
+    markdown mrkdwn parse priority thread_id topic tts version wait";
 
 /// Pairs of keys that identify a sender whose text already says what its other keys say: Grafana and Uptime Kuma.
 const SUMMARIZING_SENDERS: [[&str; 2]; 2] = [["alerts", "groupKey"], ["heartbeat", "monitor"]];
@@ -210,7 +210,7 @@ fn scalar_text(value: &Value) -> String {
 }
 
 fn is_delivery_key(key: &str) -> bool {
-    DELIVERY_KEYS.split(' ').any(|known| known == key)
+    DELIVERY_KEYS.split(' ').any(|known| known == key) || secrets::is_secret(key)
 }
 
 /// Whether a payload says anything, unlike `{"text": "", "channel": "#lab"}`.
@@ -249,9 +249,10 @@ fn author_prefix(name: &str) -> String {
     if is_plain { format!("**{name}**:") } else { format!("{}:", inline_code(&name)) }
 }
 
-/// Shows valid JSON as code. It is indented, unless it would then not fit into a message.
+/// Shows valid JSON as code, without its secrets. It is indented, unless it would then not fit into a message.
 fn json_block(json: &str) -> String {
-    code_block("json", indented(json).as_deref().unwrap_or(json))
+    let json = secrets::hide_in_json(json);
+    code_block("json", &indented(&json).unwrap_or(json))
 }
 
 /// Indents valid JSON, and decodes escapes such as `\u00e4`. Returns `None` if the result is too long for a message.
