@@ -15,6 +15,7 @@
 //! * [`secret`], [`board`], [`qr`]: codes of invitations, tokens of bots, keys of boards, and QR codes of links.
 //! * [`mod@format`], [`layout`]: the styles of a message, and its lines for a client that draws text itself.
 //! * [`files`]: transfers of attachments, and their file names.
+//! * [`csv`]: files for spreadsheets.
 //! * [`sanitize`]: sanitizes untrusted text for display.
 //! * [`limits`]: limits and timeouts.
 #![forbid(unsafe_code)]
@@ -24,6 +25,7 @@ pub mod app;
 pub mod board;
 pub mod call;
 pub mod command;
+pub mod csv;
 pub mod dial;
 pub mod emoji;
 pub mod engine;

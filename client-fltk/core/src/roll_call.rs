@@ -3,6 +3,7 @@
 use chrono::{DateTime, Local, SecondsFormat};
 use wire::v2::alarm::without_prefix;
 
+use crate::csv;
 use crate::model::alarm::{Alarm, AlarmAnswer, RollCall, RollCallEntry};
 use crate::model::{Message, Model};
 
@@ -110,7 +111,7 @@ pub fn to_csv(model: &Model, room: u64, alarm: &Alarm, text: &str, people: &[Rol
 /// The first line of [`to_csv`].
 #[must_use]
 pub fn csv_header() -> String {
-    line(HEADER)
+    csv::header(&HEADER)
 }
 
 /// The other lines of [`to_csv`], so that one file can hold several roll calls.
@@ -122,7 +123,7 @@ pub fn csv_lines(model: &Model, room: u64, alarm: &Alarm, text: &str, people: &[
     let raised_at = timestamp(alarm.time_ms);
     let ended_at = if alarm.is_open() { String::new() } else { timestamp(alarm.ended_ms) };
     let text = Vec::from_iter(text.split_whitespace()).join(" ");
-    let mut csv = String::new();
+    let mut lines = String::new();
     for entry in people {
         let answer = AlarmAnswer::from_number(entry.answer);
         let delay_s = if answer.is_some() { entry.delay_s.to_string() } else { String::new() };
@@ -130,7 +131,7 @@ pub fn csv_lines(model: &Model, room: u64, alarm: &Alarm, text: &str, people: &[
         let unreachable = if entry.unreachable { "yes" } else { "" };
         let called_for_help = if entry.helped || answer == Some(AlarmAnswer::NeedsHelp) { "yes" } else { "" };
         let person = &entry.person;
-        csv += &line([
+        lines += &csv::line(&[
             kind,
             room_name,
             &raised_at,
@@ -145,7 +146,7 @@ pub fn csv_lines(model: &Model, room: u64, alarm: &Alarm, text: &str, people: &[
             &ended_at,
         ]);
     }
-    csv
+    lines
 }
 
 /// The name to offer for the file, such as `drill-2027-01-04-0930.csv`.
@@ -157,21 +158,6 @@ pub fn file_name(alarm: &Alarm) -> String {
 
 fn local_time(time_ms: u64) -> DateTime<Local> {
     DateTime::from_timestamp_millis(time_ms.cast_signed()).unwrap_or_default().with_timezone(&Local)
-}
-
-fn line(cells: [&str; HEADER.len()]) -> String {
-    cells.map(cell).join(",") + "\r\n"
-}
-
-/// Quotes a cell where necessary. People choose their own names, so one that a spreadsheet would run as a formula gets a
-/// leading apostrophe (CWE-1236). Some spreadsheets also split cells at semicolons.
-fn cell(text: &str) -> String {
-    let guard = if text.starts_with(['=', '+', '-', '@']) { "'" } else { "" };
-    if text.contains([',', ';', '"', '\r', '\n']) {
-        format!("\"{guard}{}\"", text.replace('"', "\"\""))
-    } else {
-        format!("{guard}{text}")
-    }
 }
 
 #[cfg(test)]
@@ -199,13 +185,5 @@ mod tests {
         let mut pages = Pages::default();
         pages.add(page(9, 1, AlarmAnswer::Safe, true));
         assert_eq!(pages.add(page(10, 2, AlarmAnswer::Safe, false)), Progress::Replaced);
-    }
-
-    #[test]
-    fn cells_are_quoted_and_never_run_as_formulas() {
-        assert_eq!(cell("Ann"), "Ann");
-        assert_eq!(cell("Lee, \"Al\""), "\"Lee, \"\"Al\"\"\"");
-        assert_eq!(cell("=1+1"), "'=1+1");
-        assert_eq!(cell("-a;=1"), "\"'-a;=1\"");
     }
 }

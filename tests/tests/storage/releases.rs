@@ -132,6 +132,7 @@ impl Release {
         let Ok(roll_call) = fs::read_to_string(self.path("roll-call.csv")) else { return };
         self.chat("ann", &format!("--connect {} login ann", self.server().address()));
         let shown = self.chat("ann", "alarm status crew --csv");
+        let shown = shown.strip_prefix('\u{feff}').unwrap();
         assert_eq!(shown.lines().count(), roll_call.lines().count());
         // A later release may add columns at the end.
         assert!(shown.lines().zip(roll_call.lines()).all(|(new, old)| new.starts_with(old)), "{shown}");

@@ -31,9 +31,6 @@ const OPEN_SECTIONS: [Section; 2] = [(Some(AlarmAnswer::NeedsHelp), strings::NEE
 const SETTLED_SECTIONS: [Section; 2] =
     [(Some(AlarmAnswer::Safe), strings::SAFE), (Some(AlarmAnswer::OnIt), strings::ON_IT)];
 
-/// Marks a text file as UTF-8, without which Excel garbles names.
-const BYTE_ORDER_MARK: char = '\u{feff}';
-
 pub(in crate::app::panel) struct RollCall {
     room: u64,
     /// The alarm that the page was opened for; `None` if it follows the room's latest.
@@ -156,7 +153,7 @@ impl RollCall {
         let Some((alarm, list)) = self.shown(model) else { return };
         let text = message.and_then(|message| roll_call::alarm_text(&alarm, message));
         let csv = roll_call::to_csv(model, self.room, &alarm, text.unwrap_or_default(), &list.content.people);
-        out.push(Cmd::SaveText { name: roll_call::file_name(&alarm), text: format!("{BYTE_ORDER_MARK}{csv}").into() });
+        out.push(Cmd::SaveText { name: roll_call::file_name(&alarm), text: csv.into() });
         if text.is_none() {
             out.notice(strings::CSV_WITHOUT_TEXT.tr());
         }
