@@ -203,7 +203,7 @@ test("a member's browser", async (t) => {
     const { number, count = 0 } = await bob.ask("roll_call", { conversation: room });
     assert.deepEqual({ number, count }, { number: alarm.number, count: 0 });
 
-    await banners(page).getByRole("alert").evaluate((alert) => {
+    await banners(page).getByRole("alert").first().evaluate((alert) => {
       globalThis.announced = alert;
       new MutationObserver(() => (globalThis.announced = undefined)).observe(alert, { subtree: true, childList: true, characterData: true });
     });

@@ -81,11 +81,12 @@ function synthesise(sampleRate) {
   return buffer;
 }
 
-/** Closes the notifications of alarms that no longer ring. One about an end stays until the user looks at the page. */
+/** Closes the notifications of alarms that no longer ring. One about an end or a call for help stays until the user looks at the page. */
 export async function closeOutdated(ringingTags, hasFocus) {
   const registration = await navigator.serviceWorker?.getRegistration().catch(() => {});
   const shown = (await registration?.getNotifications?.().catch(() => {})) ?? [];
-  const isOutdated = ({ tag, data }) => tag.startsWith("alarm-") && !ringingTags.includes(tag) && (hasFocus || !data?.hasEnded);
+  const awaitsLook = ({ tag, data }) => data?.hasEnded || tag.startsWith("alarm-help-");
+  const isOutdated = (one) => one.tag.startsWith("alarm-") && !ringingTags.includes(one.tag) && (hasFocus || !awaitsLook(one));
   for (const notification of shown.filter(isOutdated)) notification.close();
 }
 

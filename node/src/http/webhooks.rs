@@ -10,6 +10,7 @@ use axum::body::{Body, Bytes};
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
+use chat_state::alert::Alert;
 use chat_state::features::admin::invitations::code_digest;
 use http::header::RETRY_AFTER;
 use http::{HeaderMap, StatusCode};
@@ -37,6 +38,9 @@ const UNREACHED_HEADER: &str = "samira-unreached";
 
 /// Length of that header after which no word is added. By default, nginx refuses a response with 4 KB of headers.
 const UNREACHED_HEADER_BYTES: usize = 512;
+
+/// Text for a button that sends none. It needs no translation.
+const PRESS_TEXT: &str = "🚨";
 
 const PATH: &str = "/hooks/";
 
@@ -92,15 +96,19 @@ async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<R
     let from = client.address.ip().into();
     let webhook = server.webhooks.find(digest, from).await?;
 
+    let declaration = Declaration::new(&head.headers, head.uri.query().unwrap_or_default());
     let Parsed { text, mention_of_all, alert } = {
         let body = server.read(webhook.user, body).await;
         server.webhooks.charge(webhook.user, body.as_ref().map_or(BODY_BYTES_MAX, Bytes::len))?;
-        let body = body?;
+        let mut body = body?;
+        if body.trim_ascii().is_empty() && declaration.alert(None) == Some(Alert::Press) {
+            body = Bytes::from(PRESS_TEXT);
+        }
         webhook::parse(&body, &title(&head.headers))
             .map_err(|error| Failure::new(StatusCode::BAD_REQUEST, error.to_string()))?
     };
     let key = head.headers.get("idempotency-key").filter(|key| !key.is_empty()).map(|key| Sha256::digest(key).into());
-    let alert = Declaration::new(&head.headers, head.uri.query().unwrap_or_default()).alert(alert);
+    let alert = declaration.alert(alert);
     let post = Post { digest, key, text: &text, mention_of_all, alert, from };
     let unreached = server.webhooks.post(webhook, &post).await?;
     let warning = (!unreached.is_empty()).then(|| [(UNREACHED_HEADER, unreached_header(&unreached))]);

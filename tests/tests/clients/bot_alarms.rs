@@ -183,6 +183,7 @@ fn every_press_of_a_button_rings_but_not_its_retry() {
     assert!(lab.rings_with("?alert-status=pressed", "Idempotency-Key: 1", "Help in room 4"));
     assert!(!lab.rings_with("?alert-status=pressed", "Idempotency-Key: 1", "Help in room 4"));
     assert!(lab.rings_with("?alert-status=pressed", "Idempotency-Key: 2", "Help in room 4"));
+    assert!(lab.rings_with("?alert-status=pressed", "Idempotency-Key: 3", ""));
 }
 
 #[test]

@@ -173,7 +173,9 @@ fn call_for_help_is_followed_and_the_record_is_kept_until_it_is_erased() {
     assert_eq!(next_object(&tail.lines, "roll_call_entry")["username"], "bob");
     drop(tail);
 
-    run(&ann, "alarm end").done();
+    let ended = run(&ann, "alarm end");
+    assert!(ended.err.contains("needing help: bob"), "{}", ended.err);
+    ended.done();
     let answers = column(&ann, &format!("alarm history ship {number}"), "roll_call_entry", "answer");
     assert_eq!(answers, ["needs_help", "none", "none"]);
     run(&ann, "alarm raise ship Lifeboats --drill").done();

@@ -31,7 +31,7 @@ pub(crate) struct Terminal {
 pub(crate) struct Ran {
     code: i32,
     out: String,
-    err: String,
+    pub(crate) err: String,
 }
 
 impl Ran {

@@ -148,6 +148,13 @@ fn end(client: &mut Client, room: Option<&str>, number: Option<u64>, out: &mut O
     let name = show::name(&client.model, id, &alarm);
     let text = if alarm.is_open() { format!("ended {name}") } else { format!("{name} had already ended") };
     out.either(&json::done_with_alarm(id, &alarm), &text);
+    if alarm.mode == AlarmMode::RollCall.number()
+        && let Ok(Answer::RollCall(calls)) = client.ask(Command::calls_for_help(id))
+        && calls.needs_help > 0
+    {
+        let names = Vec::from_iter(calls.people.iter().map(|call| for_line(&call.person.username)));
+        warn(format!("still marked as needing help: {}", names.join(", ")));
+    }
     Ok(())
 }
 

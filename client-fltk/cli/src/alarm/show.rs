@@ -130,6 +130,9 @@ fn own_answer(model: &Model, room: u64, alarm: &Alarm) -> String {
         // With the number, the answer covers no alert that joins after this was printed.
         let command = format!("{CHAT} alarm answer {room} --number {}", alarm.number);
         return match AlarmMode::from_number(alarm.mode).filter(|_| alarm.is_open()) {
+            Some(AlarmMode::RollCall) if model.still_needs_help(room, alarm) => {
+                format!("still marked as needing help: run `{command} safe` once you are safe")
+            }
             Some(AlarmMode::RollCall) => format!("no answer: run `{command} safe` or `{command} help`"),
             Some(AlarmMode::FirstAnswer) => format!("no answer: run `{command}` if you are on it"),
             None => answer(None).to_owned(),

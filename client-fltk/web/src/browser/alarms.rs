@@ -83,8 +83,8 @@ async fn notify(ui: Ui, connection: Connection, alarm: AlarmNotification, ringin
     if Permission::now() != Permission::Granted || (alarm.is_repeat && is_audible().await.is_truthy()) {
         return;
     }
-    // The repetitions of all tabs within one interval count as one. A call for help has another body than its alarm.
-    let round = if alarm.is_repeat { js_sys::Date::now() as u64 / NOTIFICATION_REPEAT_MS } else { 0 };
+    // The notifications of all tabs within one interval count as one. A call for help has another body than its alarm.
+    let round = js_sys::Date::now() as u64 / NOTIFICATION_REPEAT_MS;
     if !connection.claim(widgets::key_of(&format!("{} {round} {}", tag(alarm.room), alarm.body), alarm.number)).await {
         return;
     }

@@ -5,7 +5,7 @@ use wire::limits::{
     EMOJI_BYTES_MAX, MENTIONS_MAX, MESSAGE_TEXT_BYTES_MAX, REACTIONS_MAX, REACTIONS_PER_USER_MAX,
     SMALL_ROOM_MEMBERS_MAX,
 };
-use wire::replication::command::{MessageRefusal, Outcome, Reach, RoomRefusal};
+use wire::replication::command::{AlarmRefusal, MessageRefusal, Outcome, Reach, RoomRefusal};
 use wire::replication::op::Auth;
 use wire::v2::item::MENTION_ALL;
 use wire::v2::room::Role;
@@ -65,6 +65,9 @@ impl Op for EditMessage<'_> {
         require(sender == at.user, MessageRefusal::NotSender)?;
         if state.conversation(conversation)?.is_none() {
             timeline::check_post(state, conversation, at.user)?;
+            // Its sender could otherwise turn the banner into an all-clear.
+            let is_open_alarm = state.alarm(conversation, number)?.is_some_and(|alarm| alarm.end.is_none());
+            require(!is_open_alarm, AlarmRefusal::StillOpen)?;
         }
         let References { reply_to, mentions: before, .. } = state.details(conversation, number, at.user)?.references;
         let mentions = &mut mentions.clone();

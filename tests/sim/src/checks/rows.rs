@@ -248,6 +248,7 @@ impl Row {
             | Row::Membership { room, .. }
             | Row::Message { conversation: room, .. }
             | Row::Deletion { conversation: room, .. }
+            | Row::Edit { position: (room, _), .. }
             | Row::Alarm { room, .. }
             | Row::Attendance { room, .. }
             | Row::RollCallErased { room, .. }

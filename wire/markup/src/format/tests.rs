@@ -227,7 +227,10 @@ fn parsing_steps(prefix: &str, fragment: &str, count: usize) -> usize {
 fn check_linear(prefix: &str, fragment: &str) {
     let small = parsing_steps(prefix, fragment, 50);
     let large = parsing_steps(prefix, fragment, 200);
-    assert!(small > 0 && large <= 5 * small, "{prefix:?}, {fragment:?}: {small} steps, and {large} for 4 times the text");
+    assert!(
+        small > 0 && large <= 5 * small,
+        "{prefix:?}, {fragment:?}: {small} steps, and {large} for 4 times the text"
+    );
 }
 
 #[test]

@@ -42,7 +42,10 @@ impl Alerts {
     /// Follows the room's latest `alarm`, and fetches the texts that the device lacks.
     pub(super) fn poll(&mut self, room: u64, alarm: &Alarm, model: &Model, out: &mut Output) {
         let numbers = alarm.oldest_alert()..=alarm.number;
-        self.texts.retain(|number, _| numbers.contains(number));
+        // Whoever is on it must still see all the alerts that their answer has silenced.
+        if alarm.is_open() || !self.texts.contains_key(&alarm.number) {
+            self.texts.retain(|number, _| numbers.contains(number));
+        }
         let loaded = Vec::from_iter(self.texts.keys().copied().chain([alarm.number]));
         for message in loaded.into_iter().filter_map(|number| messages::find(model, room, number)) {
             self.add(message);
@@ -82,7 +85,7 @@ impl Alerts {
 
     /// The text of the banner: the only alert, or a line for each, the newest first.
     pub(super) fn text(&self, alarm: &Alarm, model: &Model) -> String {
-        if alarm.earlier == 0 {
+        if alarm.earlier == 0 && (alarm.is_open() || self.texts.len() <= 1) {
             return self.newest(alarm).unwrap_or_default().to_owned();
         }
         // Two buttons of the same make send the same text, so each line names its sender.

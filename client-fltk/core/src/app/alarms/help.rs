@@ -1,6 +1,6 @@
 //! What somebody in charge of a roll call learns without opening it: its figures, and who needs help.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wire::v2::alarm::HELP_TABLE;
 
@@ -41,7 +41,12 @@ impl Help {
     /// `is_in_view` says whether the user is looking at the roll call.
     pub(super) fn poll(&mut self, room: u64, alarm: &Alarm, is_in_view: bool, cx: Context<'_>, out: &mut Output) {
         // What a device has stored from before it went offline may have ended long ago.
-        self.was_open |= alarm.is_open() && cx.model.synced;
+        if !self.was_open && alarm.is_open() && cx.model.synced {
+            self.was_open = true;
+            // Calls that were reported before this moment have not rung.
+            self.figures = None;
+            self.asked_for = None;
+        }
         if is_in_view {
             self.unseen.clear();
         }
@@ -68,13 +73,21 @@ impl Help {
         if figures.stale && self.figures.is_some() {
             return;
         }
-        let callers = figures.people.iter().filter(|entry| entry.person.user != me && entry.by != me);
-        let callers = BTreeSet::from_iter(callers.map(|entry| entry.person.user));
-        let known = BTreeSet::from_iter(self.figures.iter().flat_map(|old| &old.people).map(|entry| entry.person.user));
+        let calls = Vec::from_iter(figures.people.iter().filter(|entry| entry.person.user != me && entry.by != me));
+        let callers = BTreeSet::from_iter(calls.iter().map(|call| call.person.user));
         self.unseen.retain(|user| callers.contains(user));
-        if self.was_open {
-            self.has_news |= !callers.is_subset(&known);
-            self.unseen.extend(callers.difference(&known));
+
+        let is_same_alert = self.figures.as_ref().is_some_and(|old| old.number == figures.number);
+        let earlier = self.figures.iter().flat_map(|old| &old.people);
+        let known_delays = BTreeMap::from_iter(earlier.map(|call| (call.person.user, call.delay_s)));
+        for call in calls {
+            // With another delay, the person was marked as safe in between, and has called again.
+            let is_known =
+                known_delays.get(&call.person.user).is_some_and(|&delay_s| !is_same_alert || delay_s == call.delay_s);
+            if self.was_open && !is_known {
+                self.has_news = true;
+                self.unseen.insert(call.person.user);
+            }
         }
         self.figures = Some(*figures);
     }

@@ -1,13 +1,15 @@
 //! Tells those in charge of an alarm that somebody needs help.
 
-use wire::v2::alarm::HELP_TABLE;
+use wire::replication::command::AlarmRefusal;
+use wire::v2::alarm::{AlarmAnswer, AlarmMode, HELP_TABLE};
 
 use super::raise;
 use crate::alarm::Alarm;
 use crate::features::alarm_lifecycle::limits::RateLimit;
 use crate::features::alarm_lifecycle::row::update;
 use crate::records::Table;
-use crate::rule::{Context, change_number};
+use crate::room::Room;
+use crate::rule::{Context, Rejection, change_number, require};
 use crate::state::{Lookup, Rows, State};
 
 const CALLS_FOR_HELP: Table = Table::new(HELP_TABLE);
@@ -25,13 +27,15 @@ pub(super) fn announce<S: State>(
 ) -> Result<(), S::Error> {
     update(state, room, |alarms| alarms.incident.help_ms = at.time_ms.max(alarms.incident.help_ms + 1))?;
     let call = change_number(state);
+    let in_charge = people_in_charge(state, room, alarm)?;
     let mut is_heard = false;
-    for user in people_in_charge(state, room, alarm)? {
+    for &user in &in_charge {
         CALLS_FOR_HELP.put(state, user, room, call)?;
-        is_heard |= user != member;
+        let answer = state.attendance(room, alarm.number, user)?.and_then(|line| line.answer);
+        // If all who are in charge need help, the last of them has rung everybody. Further calls do not repeat that.
+        is_heard |= answer != Some(AlarmAnswer::NeedsHelp) || !in_charge.contains(&member);
     }
 
-    // The only moderator may be the one who needs help.
     if !is_heard && member == at.user && !alarm.is_drill && RateLimit::CallsForHelp.take(state, at, member)? {
         raise::post(state, at, room, CALL_TO_EVERYBODY, alarm.settings, false)?;
     }
@@ -44,6 +48,20 @@ pub(super) fn withdraw<S: State>(state: &mut S, room: u64, alarm: &Alarm) -> Res
         update(state, room, |alarms| alarms.incident.help_ms = 0)?;
     }
     Ok(())
+}
+
+/// Refuses that `at.user` steps down as the last person in charge of an open roll call. Its calls for help would go unseen.
+pub(crate) fn require_successor<S: State>(
+    state: &S,
+    at: Context,
+    id: u64,
+    room: &Room,
+) -> Result<(), Rejection<S::Error>> {
+    let roll_call = room.alarms.open().filter(|alarm| alarm.settings.mode == AlarmMode::RollCall && !alarm.is_drill);
+    match roll_call.filter(|_| at.has_0_3_rules() && room.size > 1) {
+        Some(alarm) => require(people_in_charge(state, id, &alarm)? != [at.user], AlarmRefusal::StillOpen),
+        None => Ok(()),
+    }
 }
 
 /// Ids of the people who can see the latest `alarm` of a room and read its roll call.

@@ -13,6 +13,7 @@ use super::timeline::{add_notice, set_membership};
 use crate::admin::Subject;
 use crate::features::accounts;
 use crate::features::alarm_lifecycle::duty;
+use crate::features::alarms::help::require_successor;
 use crate::features::audit;
 use crate::features::blocks::{Contact, require_reach};
 use crate::features::pins::UNREAD;
@@ -100,6 +101,9 @@ impl Op for SetRole {
             if changes {
                 changing.push((user, was));
             }
+        }
+        if self.role < Role::Moderator && changing.iter().any(|&(user, _)| user == at.user) {
+            require_successor(state, at, id, &room)?;
         }
         let members_before = changing.iter().filter(|(_, was)| was.role.is_member()).count() as u64;
         let members_after = if self.role.is_member() { changing.len() as u64 } else { 0 };

@@ -43,13 +43,16 @@ impl Scope<'_> {
         Ok(())
     }
 
-    /// Checks that all members learn of a call for help only if it is real, and nobody else is in charge.
+    /// Checks that all members learn of a call for help only if it is real, and nobody in charge can help.
     pub(super) fn check_call_to_everybody(self, alarm: Alarm) -> Result<()> {
         let is_own_call = self.caller() == Some(alarm.sender) && self.author() == Some(alarm.sender);
-        let in_charge = self.room.alarms.newest_open().map(|joined| self.people_in_charge(joined.alarm));
+        let helpers = self.room.alarms.newest_open().map(|joined| {
+            let can_help = |&user: &u64| joined.answer_of(user) != Some(AlarmAnswer::NeedsHelp);
+            Vec::from_iter(self.people_in_charge(joined.alarm).into_iter().filter(can_help))
+        });
         ensure!(
-            is_own_call && in_charge.as_ref().is_some_and(|all| all.iter().all(|&user| user == alarm.sender)),
-            "a call for help reaches exactly those in charge: {alarm:?} tells everybody, and not only {in_charge:?}"
+            is_own_call && helpers.as_ref().is_some_and(Vec::is_empty),
+            "a call for help reaches exactly those in charge: {alarm:?} tells everybody, and not only {helpers:?}"
         );
         count("alarm calls for help that ring everybody", 1);
         Ok(())

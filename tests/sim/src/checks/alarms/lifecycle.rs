@@ -208,6 +208,11 @@ impl Scope<'_> {
         Ok(())
     }
 
+    pub(super) fn check_edit(self, number: u64) -> Result<()> {
+        ensure!(!self.room.alarms.is_open(number), "an open alarm keeps its text: {number} of room {}", self.id);
+        Ok(())
+    }
+
     /// Checks that `user` gets a new `role` in an alarm room by inheritance only as a moderator or an administrator.
     pub(super) fn check_heir(self, user: u64, role: Role) -> Result<()> {
         let becomes_owner = role == Role::Owner && self.room.membership(user).role != Role::Owner;

@@ -110,6 +110,7 @@ impl<'a> Scope<'a> {
                 self.check_newcomer(user, membership.role)?;
             }
             Row::Deletion { number, .. } => self.check_deletion(number)?,
+            Row::Edit { position: (_, number), .. } => self.check_edit(number)?,
             _ => {}
         }
         Ok(None)

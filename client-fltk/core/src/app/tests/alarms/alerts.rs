@@ -29,6 +29,22 @@ fn later_alert_rings_again_and_is_shown_with_the_earlier_one() {
 }
 
 #[test]
+fn answered_alarm_still_shows_all_of_its_alerts() {
+    let mut window = raised(Role::Member, first_answer());
+    let joined = OwnedAlarm { number: NUMBER + 1, earlier: 1, first: NUMBER, ..first_answer() };
+    window.receive([pushed(alert(NUMBER + 1, "Flood")), changed(joined)]);
+    window.receive([changed(OwnedAlarm {
+        earlier: 0,
+        first: 0,
+        ended_ms: START_MS,
+        by: ME,
+        answered: true,
+        ..joined
+    })]);
+    assert_eq!(&*window.banner().text, "U2: Flood\nU2: Fire");
+}
+
+#[test]
 fn alerts_that_the_device_lacks_are_fetched_and_counted() {
     let mut window = alarm_room(Role::Member);
     window.receive([changed(OwnedAlarm { number: 40, earlier: 11, first: NUMBER, ..alarm() })]);

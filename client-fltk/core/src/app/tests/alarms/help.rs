@@ -43,6 +43,16 @@ fn call_for_help_rings_until_the_roll_call_is_opened() {
 }
 
 #[test]
+fn second_call_of_the_same_person_is_news() {
+    let mut window = calm_moderator(alarm());
+    window.hear_call_for_help();
+    let call = RollCallEntry { person: person(5), answer: 2, delay_s: 90, ..RollCallEntry::default() };
+    let figures = RollCall { number: NUMBER, needs_help: 1, people: vec![call], ..RollCall::default() };
+    window.receive([record(HELP_TABLE, CHAT, 78)]).answer(asks_who_needs_help, Ok(Answer::RollCall(Box::new(figures))));
+    assert!(window.has_notified_of_alarm());
+}
+
+#[test]
 fn call_that_crosses_the_end_reaches_whoever_has_ended_the_alarm() {
     let silent = OwnedAlarm { silent: true, ..alarm() };
     let mut window = calm_moderator(silent);

@@ -89,6 +89,7 @@ fn nothing_but_ending_it_gives_the_all_clear() {
     for write in writes {
         assert_eq!(f.write(HEAD, write), not(AlarmRefusal::StillOpen));
     }
+    assert_eq!(f.write(ANN, ops::edit(ROOM, first, "False alarm", &[])), not(AlarmRefusal::StillOpen));
 
     f.accept(HEAD, op(SetPolicy { setting: Setting::MessageDays, value: 1, room: 0 }));
     f.wait(2 * 24 * 60 * MINUTE_MS);
@@ -124,6 +125,30 @@ fn call_of_the_only_moderator_rings_everybody() {
     f.accept(HEAD, answer(number, NeedsHelp));
     assert_eq!(f.pushed_to(), [ANN, BEN]);
     assert_eq!(&*f.reader().message(ANN, ROOM, f.open_alarm().unwrap()).unwrap().text, "🚨 🆘");
+}
+
+#[test]
+fn everybody_is_rung_once_all_in_charge_need_help() {
+    let mut f = alarm_room(PRIVATE, RollCall);
+    f.accept(HEAD, ops::set_role(ROOM, &[ANN], Role::Moderator));
+    let number = f.raise(HEAD);
+    f.accept(HEAD, answer(number, NeedsHelp));
+    assert_eq!(f.open_alarm(), Some(number));
+    f.accept(ANN, answer(number, NeedsHelp));
+    let call = f.open_alarm().unwrap();
+    assert!(call > number);
+    f.accept(BEN, answer(call, NeedsHelp));
+    assert_eq!(f.open_alarm(), Some(call));
+}
+
+#[test]
+fn last_person_in_charge_cannot_leave_an_open_roll_call() {
+    let mut f = alarm_room(PRIVATE, RollCall);
+    f.raise(HEAD);
+    let leave = ops::set_role(ROOM, &[HEAD], Role::Out);
+    assert_eq!(f.write(HEAD, leave.clone()), not(AlarmRefusal::StillOpen));
+    f.accept(HEAD, ops::set_role(ROOM, &[ANN], Role::Moderator));
+    f.accept(HEAD, leave);
 }
 
 #[test]
