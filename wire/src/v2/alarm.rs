@@ -3,7 +3,6 @@
 #[cfg(doc)]
 use super::Request;
 use super::content::{messages, numbered};
-use super::room::Role;
 use crate::limits::ALARM_RINGING_MS;
 
 /// What the message of an alarm begins with, so that it stands out in the history and in clients that know no alarms.
@@ -180,14 +179,6 @@ impl Alarm {
     #[must_use]
     pub const fn oldest_alert(&self) -> u64 {
         if self.first == 0 { self.number } else { self.first }
-    }
-
-    /// Whether a member may end the alarm and read its roll call. Besides the moderators, that is whoever has raised its
-    /// first alert, for as long as they could raise another.
-    #[must_use]
-    pub fn is_managed_by(&self, user: u64, role: Role, members_may_raise: bool) -> bool {
-        let in_charge = if self.in_charge == 0 { self.sender } else { self.in_charge };
-        role >= Role::Moderator || (role.is_member() && user == in_charge && members_may_raise)
     }
 
     /// Whether this alarm keeps an `other` one, or itself, from making a sound. A drill never silences a real alarm.

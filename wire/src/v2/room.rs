@@ -91,6 +91,16 @@ impl Role {
     }
 }
 
+impl Alarm {
+    /// Whether a member may end the alarm and read its roll call. Besides the moderators, that is whoever has raised its
+    /// first alert, for as long as they could raise another.
+    #[must_use]
+    pub fn is_managed_by(&self, user: u64, role: Role, members_may_raise: bool) -> bool {
+        let in_charge = if self.in_charge == 0 { self.sender } else { self.in_charge };
+        role >= Role::Moderator || (role.is_member() && user == in_charge && members_may_raise)
+    }
+}
+
 impl Act {
     /// Whether the text of a notice with this act is a name or a topic that the acting user has chosen.
     #[must_use]

@@ -85,7 +85,8 @@ async fn notify(ui: Ui, connection: Connection, alarm: AlarmNotification, ringin
     }
     // The notifications of all tabs within one interval count as one. A call for help has another body than its alarm.
     let round = js_sys::Date::now() as u64 / NOTIFICATION_REPEAT_MS;
-    if !connection.claim(widgets::key_of(&format!("{} {round} {}", tag(alarm.room), alarm.body), alarm.number)).await {
+    let key = format!("{} {round} {}", tag(alarm.room), &*alarm.body);
+    if !connection.claim(widgets::key_of(&key, alarm.number)).await {
         return;
     }
 

@@ -9,7 +9,16 @@ use anyhow::{Context, Result, ensure};
 use client_core::model::Message;
 use wire::v2::alarm::{ALARM_PREFIX, DRILL_PREFIX};
 
-use super::alarms::alerts::Report;
+/// What the sender of a text has said that it reports.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Report {
+    /// The fault with this key is present.
+    Firing(&'static str),
+    /// The fault with this key is over.
+    Resolved(&'static str),
+    /// Somebody has pressed a button.
+    Pressed,
+}
 
 /// Conversation id and message number.
 pub(crate) type Position = (u64, u64);

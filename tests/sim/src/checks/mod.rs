@@ -4,6 +4,7 @@
 
 pub(crate) mod accounts;
 pub(crate) mod admin;
+pub(crate) mod alarm_model;
 pub(crate) mod alarms;
 pub(crate) mod caches;
 pub(crate) mod clocks;

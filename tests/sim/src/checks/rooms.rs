@@ -10,9 +10,9 @@ use chat_state::room::{Membership, Room, RoomState};
 use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::room::Role;
 
-use super::alarms::history::AlarmHistory;
-use super::alarms::is_call_to_everybody;
-use super::alarms::people::People;
+use super::alarm_model::history::AlarmHistory;
+use super::alarm_model::is_call_to_everybody;
+use super::alarm_model::people::People;
 use super::messages::Position;
 use super::revisions::Versions;
 use super::rows::{Posted, Row, audits, has_import};

@@ -14,7 +14,7 @@
 pub(crate) mod adopt;
 pub mod answers;
 pub mod end;
-pub(crate) mod help;
+mod help;
 pub mod raise;
 pub mod roll_calls;
 pub mod settings;

@@ -13,7 +13,7 @@ use super::timeline::{add_notice, set_membership};
 use crate::admin::Subject;
 use crate::features::accounts;
 use crate::features::alarm_lifecycle::duty;
-use crate::features::alarms::help::require_successor;
+use crate::features::alarm_lifecycle::in_charge::require_successor;
 use crate::features::audit;
 use crate::features::blocks::{Contact, require_reach};
 use crate::features::pins::UNREAD;

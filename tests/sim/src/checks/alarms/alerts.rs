@@ -10,24 +10,13 @@ use wire::v2::alarm::{ALARM_PREFIX, AlarmMode};
 use wire::v2::room::Role;
 
 use super::Scope;
-use super::history::{Fault, Update};
-use crate::checks::messages::Messages;
+use crate::checks::alarm_model::history::{Fault, Update};
+use crate::checks::messages::{Messages, Report};
 use crate::checks::rows::{Posted, Row, has_import};
 use crate::run_outcome::count;
 
 /// Milliseconds after the end of an alarm in which its fault does not ring again (docs/user/alarms.md).
 const QUIET_MS: u64 = 10 * 60 * 1000;
-
-/// What the sender of a text has said that it reports.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Report {
-    /// The fault with this key is present.
-    Firing(&'static str),
-    /// The fault with this key is over.
-    Resolved(&'static str),
-    /// Somebody has pressed a button.
-    Pressed,
-}
 
 impl Scope<'_> {
     /// Checks that a new message rings if and only if it should.

@@ -9,7 +9,7 @@ use wire::v2::alarm::{AlarmAnswer, AnswerRecord};
 use wire::v2::room::Role;
 
 use super::Scope;
-use super::history::Update;
+use crate::checks::alarm_model::history::Update;
 use crate::checks::rows::Row;
 use crate::run_outcome::count;
 

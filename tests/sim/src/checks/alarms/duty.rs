@@ -6,7 +6,7 @@ use wire::v2::alarm::{AlarmMode, LATECOMER_TABLE};
 use wire::v2::room::Role;
 
 use super::Scope;
-use super::history::TrueAlarm;
+use crate::checks::alarm_model::alarm::TrueAlarm;
 use crate::checks::rows::has_import;
 use crate::run_outcome::count;
 

@@ -4,17 +4,11 @@ use std::collections::BTreeSet;
 
 use anyhow::{Result, ensure};
 use chat_state::alarm::Alarm;
-use wire::v2::alarm::{ALARM_PREFIX, AlarmAnswer, HELP_TABLE};
+use wire::v2::alarm::{AlarmAnswer, HELP_TABLE};
 
 use super::Scope;
-use crate::checks::messages::unedited;
 use crate::checks::rows::Row;
 use crate::run_outcome::count;
-
-/// Whether a text is that of the alert with which the cluster passes on a call for help that nobody in charge can hear.
-pub(crate) fn is_call_to_everybody(text: &str) -> bool {
-    unedited(text).strip_prefix(ALARM_PREFIX) == Some("🆘")
-}
 
 impl Scope<'_> {
     /// Checks that the group tells exactly those in charge of `alarm` that `caller` needs help.

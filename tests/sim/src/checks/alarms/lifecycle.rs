@@ -11,8 +11,10 @@ use wire::v2::alarm::{AlarmAnswer, AlarmMode};
 use wire::v2::item::MENTION_ALL;
 use wire::v2::room::Role;
 
-use super::history::{TrueAlarm, Update};
-use super::{Scope, is_call_to_everybody};
+use super::Scope;
+use crate::checks::alarm_model::alarm::TrueAlarm;
+use crate::checks::alarm_model::history::Update;
+use crate::checks::alarm_model::is_call_to_everybody;
 use crate::checks::rows::{Row, has_import};
 use crate::run_outcome::count;
 

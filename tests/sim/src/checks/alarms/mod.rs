@@ -3,36 +3,31 @@
 //! The oracle keeps its own model of every alarm and roll call, and calls no rule. It is advanced one row at a time,
 //! because a webhook's post has no sequence number, so several alarms and an answer can be in one group of rows.
 //!
-//! * [`history`], [`people`]: the model.
 //! * [`alerts`]: which messages must ring.
 //! * [`lifecycle`]: who may start, end and erase an alarm, and what must not happen to its room meanwhile.
 //! * [`answers`]: what may change a roll call.
 //! * [`help`]: who is told of a call for help.
 //! * [`duty`]: whom an open alarm rings.
-//! * [`reads`]: acknowledgements and replies, which must show a state of the model.
 //! * [`rules_0_2`]: the entries of release 0.2.0.
 
-pub(crate) mod alerts;
+mod alerts;
 mod answers;
 mod duty;
 mod help;
-pub(crate) mod history;
 mod lifecycle;
-pub(crate) mod people;
-pub(crate) mod reads;
 mod rules_0_2;
 
 use anyhow::Result;
 use chat_state::op::Tagged;
+use chat_state::room::Membership;
 use serde::Deserialize;
 use wire::replication::op::{Auth, VERSION_0_3};
 use wire::v2::admin::AdminAct;
 use wire::v2::alarm::{AnswerRecord, HELP_TABLE, LATECOMER_TABLE};
 
-pub(crate) use self::help::is_call_to_everybody;
-use self::history::Update;
-use self::people::People;
-use self::reads::Snapshot;
+use super::alarm_model::history::Update;
+use super::alarm_model::people::People;
+use super::alarm_model::snapshots::{Access, Snapshot};
 use super::messages::Messages;
 use super::rooms::{RoomHistory, Rooms};
 use super::rows::{Commands, Row, audits};
@@ -77,13 +72,29 @@ pub(crate) fn apply(rooms: &mut Rooms, rows: &[Row], commands: &Commands<'_>, me
             Snapshot::default()
         } else if rooms.has_0_3_rules {
             scope.check_after_group()?;
-            Snapshot::of(room)
+            snapshot_of(room)
         } else {
             scope.snapshot_in_0_2()?
         };
         room.alarms.snapshots.push(snapshot, commands.true_ms);
     }
     Ok(())
+}
+
+/// What readers can be shown of the present state of a room.
+fn snapshot_of(room: &RoomHistory) -> Snapshot {
+    let kept = room.alarms.all.iter().filter(|(_, known)| !known.is_erased);
+    let open = room.alarms.open().map(|open| open.alarm.number);
+    let has_message = |&number: &u64| room.message(number).is_some_and(|posted| posted.deleted.is_none());
+    let access = |Membership { role, floor, .. }| Access { role, floor };
+    Snapshot {
+        alarms: kept.map(|(&number, known)| (number, known.clone())).collect(),
+        latest: room.alarms.latest().map_or(0, |latest| latest.alarm.number),
+        with_message: open.filter(has_message).collect(),
+        members: room.members().map(|(user, _)| (user, access(room.membership(user)))).collect(),
+        members_may_raise: !room.row.public && !room.row.announce,
+        derived: None,
+    }
 }
 
 impl<'a> Scope<'a> {

@@ -10,9 +10,10 @@ use wire::v2::item::MENTION_ALL;
 use wire::v2::room::Role;
 
 use super::Scope;
-use super::history::{TrueAlarm, Update};
-use super::people::People;
-use super::reads::Snapshot;
+use crate::checks::alarm_model::alarm::TrueAlarm;
+use crate::checks::alarm_model::history::Update;
+use crate::checks::alarm_model::people::People;
+use crate::checks::alarm_model::snapshots::Snapshot;
 use crate::checks::rooms::{RoomHistory, Rooms};
 use crate::checks::rows::Row;
 use crate::run_outcome::count;

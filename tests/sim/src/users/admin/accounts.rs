@@ -12,13 +12,13 @@ use crate::watch;
 
 const PREFIX: &str = "user";
 
-pub(super) fn new_name() -> String {
+pub(in crate::users) fn new_name() -> String {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     format!("{PREFIX}{}", COUNT.fetch_add(1, Relaxed))
 }
 
 /// The token of all bots that administrators create.
-pub(super) fn token() -> Secret {
+pub(in crate::users) fn token() -> Secret {
     Secret::from_random([1; 16])
 }
 
@@ -29,12 +29,12 @@ pub(super) fn credentials(user: u64) -> (String, String) {
 }
 
 /// Ids of the live accounts that `fits` selects, ascending.
-pub(super) fn ids(fits: fn(&Account) -> bool) -> Vec<u64> {
+pub(in crate::users) fn ids(fits: fn(&Account) -> bool) -> Vec<u64> {
     let all = &watch::administration().accounts;
     all.iter().filter(|(_, it)| it.name.starts_with(PREFIX) && !it.is_deleted && fits(it)).map(|(&id, _)| id).collect()
 }
 
 /// Mostly an account that `fits` selects, and sometimes any other, for which a write must be refused or change nothing.
-pub(super) fn prefer(rng: &mut Rng, fits: fn(&Account) -> bool) -> Option<u64> {
+pub(in crate::users) fn prefer(rng: &mut Rng, fits: fn(&Account) -> bool) -> Option<u64> {
     rng.choice(ids(fits)).filter(|_| rng.u8(..6) != 0).or_else(|| rng.choice(ids(|_| true)))
 }

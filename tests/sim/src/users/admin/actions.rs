@@ -149,7 +149,7 @@ pub(super) fn room_days(rng: &mut Rng) -> u64 {
     if rng.bool() { 1 } else { pick(rng, &PERIODS_DAYS) }
 }
 
-pub(super) fn any_room(rng: &mut Rng) -> Option<u64> {
+pub(in crate::users) fn any_room(rng: &mut Rng) -> Option<u64> {
     rng.choice(watch::rooms().all.keys()).copied()
 }
 

@@ -7,17 +7,15 @@
 //! * [`session`]: a raw session that does it, and checks who is refused.
 //! * [`sources`]: the writes that follow logins at a directory or provider.
 //! * [`backups`]: downloads of backups, and writes that only a node may make.
-//! * [`alarms`]: an administrator who turns alarms on and off, and a bot that raises them, in clusters whose plan has `alarms`.
 //! * [`links`]: guests who race for invitations and reset links.
 
-mod accounts;
-mod actions;
-pub(crate) mod alarms;
+pub(super) mod accounts;
+pub(super) mod actions;
 mod backups;
 mod import;
 mod links;
-mod operator;
-mod session;
+pub(super) mod operator;
+pub(super) mod session;
 mod sources;
 
 use anyhow::{Result, anyhow, ensure};

@@ -21,7 +21,7 @@ pub(super) fn set_up(server: &Server) -> Result<()> {
 }
 
 /// Adds an account, which may be an administrator.
-pub(super) fn add_account(server: &Server, is_admin: bool) -> Result<()> {
+pub(in crate::users) fn add_account(server: &Server, is_admin: bool) -> Result<()> {
     let account = accounts::new_name();
     let digest = password(&account);
     manage(server, json!({ "action": "add-account", "account": account, "password_digest": digest, "admin": is_admin }))

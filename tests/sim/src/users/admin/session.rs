@@ -26,7 +26,7 @@ use crate::watch;
 /// Further refusals by the rules, after which a session can go on.
 const ADMIN_REFUSALS: [Code; 4] = [Code::PasswordNeeded, Code::LastAdmin, Code::NoSuchMessage, Code::NoSuchUser];
 
-pub(super) struct Session {
+pub(in crate::users) struct Session {
     user: u64,
     client: Client,
 }
@@ -61,7 +61,7 @@ fn legacy(address: SocketAddr, user: u64) -> Result<(legacy_client::Client, Stri
 }
 
 impl Session {
-    pub(super) fn log_in(address: SocketAddr, user: u64) -> Result<Session> {
+    pub(in crate::users) fn log_in(address: SocketAddr, user: u64) -> Result<Session> {
         let (name, password) = accounts::credentials(user);
         let hello = Hello { rooms: true, admin: true, ..Hello::default() };
         let mut client = Client::greet_with(dial(address)?, Codec::Samira2, hello)?;
@@ -70,7 +70,7 @@ impl Session {
     }
 
     /// Sends a write, and returns whether it was accepted. A refusal by the rules is no error.
-    pub(super) fn write(&mut self, command: &Command) -> Result<bool> {
+    pub(in crate::users) fn write(&mut self, command: &Command) -> Result<bool> {
         let write = match command.clone() {
             Command::Send { to, text } => Write::send(to, text),
             Command::Write(write) => write,
@@ -85,7 +85,7 @@ impl Session {
     }
 
     /// Checks that the directory of public rooms, or the list of `all` rooms, shows nobody an alarm.
-    pub(super) fn check_directory(&mut self, all: bool) -> Result<()> {
+    pub(in crate::users) fn check_directory(&mut self, all: bool) -> Result<()> {
         self.client.ask(Request::Rooms(Rooms { all, ..Rooms::default() }), |reply| {
             let Reply::Conversations(list) = reply else { return Ok(()) };
             if let Some(listed) = list.conversations.iter().find(|it| it.room.is_some_and(|room| room.alarm.is_some()))

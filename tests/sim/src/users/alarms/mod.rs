@@ -1,9 +1,11 @@
 //! The raw clients of a cluster whose plan has `alarms`: an administrator, members, a bot and webhooks.
 //!
+//! * [`administrator`]: an administrator who turns alarms on and off, and a bot that raises them.
 //! * [`sensor`]: what the bot and the webhooks report.
 //! * [`webhooks`]: owners of alarm rooms who add webhooks, and post to them.
 
-pub(super) mod sensor;
+mod administrator;
+mod sensor;
 mod webhooks;
 
 use anyhow::Result;
@@ -11,7 +13,6 @@ use client_core::command::Command;
 use client_core::model::RoomSettings;
 use fastrand::Rng;
 
-use super::admin;
 use super::rooms::alarms::RAW_ACCOUNTS;
 use super::rooms::session::Session;
 use super::rooms::{self, start_visitors};
@@ -21,7 +22,7 @@ use crate::{servers, watch};
 
 /// Name of a room with one owner and two members. It is small enough that all of them mute it or leave, and that the only
 /// person in charge calls for help.
-pub(super) const WARD: &str = "ward";
+const WARD: &str = "ward";
 
 /// Creates [`WARD`], and turns alarms on.
 pub(crate) fn set_up(cluster: Cluster) -> Result<()> {
@@ -29,16 +30,16 @@ pub(crate) fn set_up(cluster: Cluster) -> Result<()> {
     let members = members.map(|name| watch::rooms().users[name]).into();
     let settings = RoomSettings { name: WARD.into(), ..RoomSettings::default() };
     Session::with_rooms(servers::all()[0].address(), owner)?.write(Command::create_room(&settings, members))?;
-    admin::alarms::set_up(cluster)
+    administrator::set_up(cluster)
 }
 
 /// Starts the raw clients that turn alarms on, raise them and answer them.
 pub(crate) fn start(rng: &mut Rng) {
     let visits: [(&str, Visit); _] = [
-        ("warden", admin::alarms::visit),
+        ("warden", administrator::visit),
         ("responder", rooms::alarms::visit),
         ("freezer", webhooks::visit),
-        ("monitor", admin::alarms::visit_as_bot),
+        ("monitor", administrator::visit_as_bot),
     ];
     start_visitors(&visits, rng);
 }

@@ -2,30 +2,28 @@
 
 use fastrand::Rng;
 
-use crate::checks::alarms::alerts::Report;
+use crate::checks::messages::Report;
 use crate::plan::pick;
 use crate::run_outcome::require;
 use crate::users::rooms::actions::{Actor, ROOM};
+use crate::users::rooms::alarms::KEYS;
 use crate::watch::messages;
-
-/// Names of faults. There are so few that senders repeat their own, and use those of others.
-pub(in crate::users) const KEYS: [&str; 2] = ["freezer-1", "freezer-2"];
 
 /// A text, and what its sender says that it reports.
 #[derive(Clone)]
-pub(in crate::users) struct Alert {
-    pub(in crate::users) text: String,
-    pub(in crate::users) report: Option<Report>,
+pub(super) struct Alert {
+    pub(super) text: String,
+    pub(super) report: Option<Report>,
 }
 
 /// The alerts that one client has sent, through any of its senders.
-pub(in crate::users) struct Sensor {
+pub(super) struct Sensor {
     actor: Actor,
     sent: Vec<Alert>,
 }
 
 impl Sensor {
-    pub(in crate::users) fn new(actor: Actor) -> Sensor {
+    pub(super) fn new(actor: Actor) -> Sensor {
         Sensor { actor, sent: Vec::new() }
     }
 
@@ -42,7 +40,7 @@ impl Sensor {
     }
 
     /// The next alert of a bot. One with a report needs an `alarm` request, and any other may also be a message.
-    pub(in crate::users) fn next_request(&mut self, rng: &mut Rng) -> Alert {
+    pub(super) fn next_request(&mut self, rng: &mut Rng) -> Alert {
         let report = rng.bool().then(|| Report::Firing(pick(rng, &KEYS)));
         self.repeat(rng).unwrap_or_else(|| {
             let text = messages().write_alarm(self.actor.device, [self.actor.account, ROOM]);

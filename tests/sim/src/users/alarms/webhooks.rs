@@ -9,8 +9,7 @@ use fastrand::Rng;
 use wire::v2::room::Role;
 
 use super::sensor::{Alert, Sensor};
-use crate::checks::alarms::alerts::Report;
-use crate::checks::messages::WriteStatus;
+use crate::checks::messages::{Report, WriteStatus};
 use crate::checks::rooms::Rooms;
 use crate::run_outcome::{count, require};
 use crate::users::rooms::actions::Actor;

@@ -15,16 +15,18 @@ use wire::v2::room::Role;
 use super::actions::{ACCOUNTS, Actor, FOLLOWER, MEMBERS, ROOM};
 use super::roll_calls;
 use super::session::Session;
-use crate::checks::alarms::alerts::Report;
+use crate::checks::messages::Report;
 use crate::checks::rooms::{RoomHistory, Rooms};
 use crate::plan::pick;
 use crate::run_outcome::require;
-use crate::users::alarms::sensor::KEYS;
 use crate::users::workload::think_and_continue;
 use crate::watch::{self, messages};
 
 /// Accounts of the raw clients that take part in alarms.
 pub(crate) const RAW_ACCOUNTS: [&str; 3] = [MEMBERS[0], MEMBERS[1], FOLLOWER];
+
+/// Names of faults. There are so few that senders repeat their own, and use those of others.
+pub(in crate::users) const KEYS: [&str; 2] = ["freezer-1", "freezer-2"];
 
 impl Actor {
     /// Chooses something to do about the alarm of a room; `None` if the chosen action is impossible.

@@ -2,52 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use chat_state::alarm::{Alarm, AlarmEnd, Attendance};
-use wire::v2::alarm::{AlarmAnswer, AnswerRecord};
-use wire::v2::room::Role;
+use chat_state::alarm::{AlarmEnd, Attendance};
+use wire::v2::alarm::AnswerRecord;
 
-use super::reads::Snapshots;
-
-/// An alarm with its roll call.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct TrueAlarm {
-    pub(crate) alarm: Alarm,
-    /// Id of the user who has raised the first alert of its incident.
-    pub(super) in_charge: u64,
-    /// The people in its roll call, by user id. Nobody is added or removed after it was raised.
-    pub(crate) people: BTreeMap<u64, Attendance>,
-    pub(crate) is_erased: bool,
-}
-
-impl TrueAlarm {
-    /// Whether a member may end this alarm and read its roll call, while it is the latest.
-    pub(super) fn is_managed_by(&self, user: u64, role: Role, members_may_raise: bool) -> bool {
-        role >= Role::Moderator || (role.is_member() && user == self.in_charge && members_may_raise)
-    }
-
-    pub(super) fn answer_of(&self, user: u64) -> Option<AlarmAnswer> {
-        self.people.get(&user)?.answer
-    }
-
-    pub(super) fn answered_count(&self) -> u64 {
-        self.people.values().filter(|line| line.answer.is_some()).count() as u64
-    }
-
-    pub(super) fn needs_help_count(&self) -> u64 {
-        self.people.values().filter(|line| line.answer == Some(AlarmAnswer::NeedsHelp)).count() as u64
-    }
-}
+use super::alarm::TrueAlarm;
+use super::snapshots::Snapshots;
 
 /// A fault that a sensor reports. Two senders never report the same one.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Fault {
-    pub(super) sender: u64,
+pub(in crate::checks) struct Fault {
+    pub(in crate::checks) sender: u64,
     /// The key that the sender has chosen, or else the text.
-    pub(super) name: String,
+    pub(in crate::checks) name: String,
 }
 
 /// A change of the model that has passed its checks.
-pub(super) enum Update {
+pub(in crate::checks) enum Update {
     Raised(TrueAlarm),
     Ended { number: u64, end: AlarmEnd },
     Attendance { number: u64, user: u64, attendance: Attendance },
@@ -71,7 +41,7 @@ pub(crate) struct AlarmHistory {
 }
 
 impl AlarmHistory {
-    pub(super) fn update(&mut self, update: Update) {
+    pub(in crate::checks) fn update(&mut self, update: Update) {
         match update {
             Update::Raised(raised) => {
                 if raised.alarm.end.is_some() {
@@ -108,12 +78,12 @@ impl AlarmHistory {
     }
 
     /// The newest alarm that is open, or else the one that has ended last.
-    pub(super) fn latest(&self) -> Option<&TrueAlarm> {
+    pub(in crate::checks) fn latest(&self) -> Option<&TrueAlarm> {
         self.newest_open().or_else(|| self.all.get(&self.last_ended?))
     }
 
     /// The alarm with which a fault has last rung, unless the fault is over.
-    pub(super) fn alarm_of(&self, fault: &Fault) -> Option<&TrueAlarm> {
+    pub(in crate::checks) fn alarm_of(&self, fault: &Fault) -> Option<&TrueAlarm> {
         self.all.get(self.faults.get(fault)?)
     }
 

@@ -39,11 +39,11 @@ impl People {
         }
     }
 
-    pub(super) fn note_time(&mut self, time_ms: u64) {
+    pub(in crate::checks) fn note_time(&mut self, time_ms: u64) {
         self.time_ms_max = self.time_ms_max.max(time_ms);
     }
 
-    pub(super) fn time_ms_max(&self) -> u64 {
+    pub(in crate::checks) fn time_ms_max(&self) -> u64 {
         self.time_ms_max
     }
 
@@ -51,29 +51,29 @@ impl People {
         self.flags.get(&user).copied().unwrap_or_default()
     }
 
-    pub(super) fn is_deleted(&self, user: u64) -> bool {
+    pub(in crate::checks) fn is_deleted(&self, user: u64) -> bool {
         self.deleted.contains(&user)
     }
 
-    pub(super) fn is_webhook(&self, user: u64) -> bool {
+    pub(in crate::checks) fn is_webhook(&self, user: u64) -> bool {
         self.webhooks.contains(&user)
     }
 
     /// Whether the account is neither a bot nor suspended.
-    pub(super) fn is_active_person(&self, user: u64) -> bool {
+    pub(in crate::checks) fn is_active_person(&self, user: u64) -> bool {
         let flags = self.flags(user);
         !flags.bot && !flags.suspended
     }
 
-    pub(super) fn owner_of(&self, device: u64) -> Option<u64> {
+    pub(in crate::checks) fn owner_of(&self, device: u64) -> Option<u64> {
         self.devices.get(&device).copied()
     }
 
-    pub(super) fn is_board(&self, device: u64) -> bool {
+    pub(in crate::checks) fn is_board(&self, device: u64) -> bool {
         self.boards.contains(&device)
     }
 
-    pub(super) fn has_muted(&self, user: u64, room: u64, time_ms: u64) -> bool {
+    pub(in crate::checks) fn has_muted(&self, user: u64, room: u64, time_ms: u64) -> bool {
         let value = self.choices.get(&(user, room)).copied().unwrap_or(0);
         Notify::from_record(room, value).level(time_ms) == NotifyLevel::Nothing
     }

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, ensure};
-use chat_state::room::Membership;
 use client_core::model::alarm::{RollCall, RollCallEntry};
 use wire::limits::{ALERTS_PER_REPLY_MAX, ROLL_CALLS_PER_REPLY_MAX};
 use wire::v2::alarm::{AlarmAnswer, AlarmMode};
@@ -11,49 +10,33 @@ use wire::v2::request::ReadRollCall;
 use wire::v2::roll_call::OwnedRollCalls;
 use wire::v2::room::Role;
 
-use super::history::TrueAlarm;
-use crate::checks::rooms::RoomHistory;
+use super::alarm::TrueAlarm;
 
 /// The alarms of a room at one moment, and what decides who may read them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Snapshot {
     /// The alarms that are not erased, by number.
-    alarms: BTreeMap<u64, TrueAlarm>,
+    pub(in crate::checks) alarms: BTreeMap<u64, TrueAlarm>,
     /// Number of the latest alarm; 0 for none.
-    latest: u64,
+    pub(in crate::checks) latest: u64,
     /// Numbers of the open alarms whose message is not deleted.
-    with_message: BTreeSet<u64>,
-    members: BTreeMap<u64, Access>,
-    members_may_raise: bool,
+    pub(in crate::checks) with_message: BTreeSet<u64>,
+    pub(in crate::checks) members: BTreeMap<u64, Access>,
+    pub(in crate::checks) members_may_raise: bool,
     /// See [`Snapshot::with_derived`].
-    derived: Option<TrueAlarm>,
+    pub(in crate::checks) derived: Option<TrueAlarm>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Access {
-    role: Role,
-    floor: u64,
+pub(in crate::checks) struct Access {
+    pub(in crate::checks) role: Role,
+    pub(in crate::checks) floor: u64,
 }
 
 impl Snapshot {
-    pub(super) fn of(room: &RoomHistory) -> Snapshot {
-        let kept = room.alarms.all.iter().filter(|(_, known)| !known.is_erased);
-        let open = room.alarms.open().map(|open| open.alarm.number);
-        let has_message = |&number: &u64| room.message(number).is_some_and(|posted| posted.deleted.is_none());
-        let access = |Membership { role, floor, .. }| Access { role, floor };
-        Snapshot {
-            alarms: kept.map(|(&number, known)| (number, known.clone())).collect(),
-            latest: room.alarms.latest().map_or(0, |latest| latest.alarm.number),
-            with_message: open.filter(has_message).collect(),
-            members: room.members().map(|(user, _)| (user, access(room.membership(user)))).collect(),
-            members_may_raise: !room.row.public && !room.row.announce,
-            derived: None,
-        }
-    }
-
     /// This state with the roll call that release 0.2.0 derives. It only serves to check acknowledgements, because this
     /// build has no query for such a roll call.
-    pub(super) fn with_derived(self, derived: Option<TrueAlarm>) -> Snapshot {
+    pub(in crate::checks) fn with_derived(self, derived: Option<TrueAlarm>) -> Snapshot {
         Snapshot { derived, ..self }
     }
 
@@ -131,7 +114,7 @@ fn has_counts(known: &TrueAlarm, total: u64, answered: u64, needs_help: u64) -> 
 pub(crate) struct Snapshots(Vec<(u64, Snapshot)>);
 
 impl Snapshots {
-    pub(super) fn push(&mut self, current: Snapshot, true_ms: u64) {
+    pub(in crate::checks) fn push(&mut self, current: Snapshot, true_ms: u64) {
         if self.current() != Some(&current) {
             self.0.push((true_ms, current));
         }
