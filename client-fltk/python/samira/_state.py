@@ -25,7 +25,10 @@ from ._errors import FatalError
 # The file's `user_version`. Releases 0.1.0 and 0.2.0 left it at 0, and their files need no conversion.
 _FORMAT = 1
 
+# A write is stored with its text until it is answered. `secure_delete` then overwrites that text in the database, and
+# `journal_size_limit` empties the journal, which the exclusive locking mode would otherwise keep as it is.
 _SCHEMA = f"""
+PRAGMA secure_delete = ON; PRAGMA journal_size_limit = 0;
 PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON;
 BEGIN EXCLUSIVE;
 CREATE TABLE IF NOT EXISTS state AS SELECT '{{}}' AS json;
@@ -142,7 +145,9 @@ class Store:
                 self.path or ":memory:", timeout=1, isolation_level=None, check_same_thread=False
             )
             self._refuse_newer_format()
-            self._db.executescript(_SCHEMA)
+            # Earlier releases have left the texts of answered writes in free space.
+            has_remnants = self._db.execute("PRAGMA user_version").fetchone()[0] == 0
+            self._db.executescript(_SCHEMA + ("; VACUUM" if has_remnants else ""))
             self.state = State(**json.loads(self._db.execute("SELECT json FROM state").fetchone()[0]))
         except (OSError, sqlite3.Error, TypeError, ValueError) as error:
             if "is locked" in str(error):

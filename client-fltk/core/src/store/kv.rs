@@ -20,6 +20,7 @@ use std::ops::Range;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::touched::erases_text;
 use super::{Batch, Contents, Touched};
 use crate::link::Address;
 use crate::model::orphaned::next_range;
@@ -233,10 +234,10 @@ pub fn parts(batch: Batch<'_>) -> impl Iterator<Item = Part<'_>> {
 }
 
 impl Part<'_> {
-    /// Whether it erases everything of the account.
+    /// Whether it may delete or replace the text of a message, of which the store must then keep no trace.
     #[must_use]
-    pub fn wipes(&self) -> bool {
-        self.touched.as_ref().is_some_and(|touched| touched.wipe)
+    pub fn erases_text(&self) -> bool {
+        self.touched.is_some() && self.batch.deltas.iter().any(erases_text)
     }
 
     /// Writes the rows.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::{Delta, Model, WriteState};
+use crate::model::{Delta, Model, Revision, WriteState};
 
 /// Rows to write again from the model. The default writes nothing.
 #[derive(Debug, Default, PartialEq)]
@@ -143,5 +143,45 @@ impl Touched {
             | Delta::Presence { .. }
             | Delta::Signal(_) => {}
         }
+    }
+}
+
+/// Whether a change may delete or replace the text of a message.
+pub(super) fn erases_text(delta: &Delta) -> bool {
+    match delta {
+        Delta::Wipe
+        | Delta::OrphanHistory
+        | Delta::Deleted { .. }
+        | Delta::Cleared { .. }
+        | Delta::RoomRemoved { .. }
+        | Delta::Dropped { .. }
+        | Delta::Revised { revision: Revision::Edited(_) | Revision::Current(_), .. } => true,
+        Delta::Message { message, .. } => message.deleted || message.details().edited_ms != 0,
+        // After a revision, the summary replaces the copy of the newest message.
+        Delta::Conversation(summary) | Delta::Opened(summary) => {
+            summary.gone || summary.cleared != 0 || summary.revised != 0
+        }
+        Delta::Revised { .. }
+        | Delta::Account(_)
+        | Delta::Person(_)
+        | Delta::Covered { .. }
+        | Delta::Receipts { .. }
+        | Delta::Room { .. }
+        | Delta::Next { .. }
+        | Delta::ReadHere { .. }
+        | Delta::Record(_)
+        | Delta::Cursor { .. }
+        | Delta::Queued(_)
+        | Delta::WriteState { .. }
+        | Delta::Draft { .. }
+        | Delta::Link(_)
+        | Delta::Upload(_)
+        | Delta::FailedLogins(_)
+        | Delta::PasswordReset(_)
+        | Delta::FirstLogin
+        | Delta::Nodes(_)
+        | Delta::Typing { .. }
+        | Delta::Presence { .. }
+        | Delta::Signal(_) => false,
     }
 }

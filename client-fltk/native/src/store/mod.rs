@@ -119,6 +119,8 @@ impl Store {
         // Load before the commit, so that the earlier release can still open a profile whose migration went wrong.
         let Contents { identity, model, .. } = block_on(kv::load(&Rows(&transaction)))?;
         transaction.commit()?;
+        // The last program may have been killed between a deletion and its checkpoint.
+        erase_log(&connection)?;
         Ok((Self { connection, identity }, model))
     }
 
@@ -196,10 +198,8 @@ impl Storage for Store {
             let transaction = self.connection.transaction()?;
             part.write(&Rows(&transaction)).await?;
             transaction.commit()?;
-            if part.wipes() {
-                // Force a checkpoint, because until then the database file and its write-ahead log still contain the
-                // deleted text.
-                self.connection.pragma_update_and_check(None, "wal_checkpoint", "truncate", |_| Ok(()))?;
+            if part.erases_text() {
+                erase_log(&self.connection)?;
             }
         }
         if let Some(identity) = batch.identity {
@@ -211,6 +211,12 @@ impl Storage for Store {
     async fn read_page(&self, conversation: u64, before: u64, limit: usize) -> Result<Vec<Message>, StoreError> {
         kv::read_page(&Rows(&self.connection), conversation, before, limit).await
     }
+}
+
+/// Checkpoints and truncates the write-ahead log. `secure_delete` overwrites deleted text only in the new version of a
+/// page, and until then the database file and the log still have the earlier ones.
+fn erase_log(connection: &Connection) -> rusqlite::Result<()> {
+    connection.pragma_update_and_check(None, "wal_checkpoint", "truncate", |_| Ok(()))
 }
 
 struct Rows<'c>(&'c Connection);

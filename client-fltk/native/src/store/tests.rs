@@ -2,10 +2,11 @@
 
 use std::assert_matches;
 
-use client_core::model::{MessageSource, Record, WriteState};
+use client_core::model::{MessageSource, Record, Revision, WriteState};
 use client_core::store::suite::{self, Subject, Versioned};
 use client_core::store::{Contents, block_on};
 use tempfile::TempDir;
+use wire::v2::event::OwnedEdited;
 
 use super::*;
 
@@ -100,6 +101,55 @@ fn settings_survive_reopen() {
     db = db.reopen();
     assert_eq!(db.store.setting("theme").unwrap().as_deref(), Some("dark"));
     assert_eq!(db.store.setting("size").unwrap(), None);
+}
+
+/// Whether any file of the open database has these bytes.
+fn has_on_disk(db: &Db, text: &str) -> bool {
+    let mut files = std::fs::read_dir(db.directory.path()).unwrap().map(|file| std::fs::read(file.unwrap().path()));
+    files.any(|bytes| String::from_utf8_lossy(&bytes.unwrap_or_default()).contains(text))
+}
+
+fn message_with(number: u64, text: String) -> Delta {
+    let message = Message { number, id: number, sender: 2, text: text.into(), ..Message::default() };
+    Delta::Message { conversation: 3, message, source: MessageSource::Stream }
+}
+
+#[test]
+fn deleted_and_edited_text_leaves_the_files_of_an_open_database() {
+    let edited = OwnedEdited { id: 9, conversation: 3, number: 1, text: "new".into(), ..OwnedEdited::default() };
+    for change in [
+        Delta::Deleted { conversation: 3, number: 1 },
+        Delta::Revised { conversation: 3, revision: Revision::Edited(edited) },
+        Delta::Cleared { conversation: 3, upto: 1 },
+        Delta::RoomRemoved { conversation: 3 },
+    ] {
+        // The long text takes pages of its own.
+        for repeats in [1, 5_000] {
+            let mut db = Db::new();
+            db.commit(&[message_with(1, "secret ".repeat(repeats))]);
+            assert!(has_on_disk(&db, "secret"));
+            db.commit(std::slice::from_ref(&change));
+            assert!(!has_on_disk(&db, "secret"), "{change:?}");
+        }
+    }
+}
+
+#[test]
+fn deleted_text_leaves_no_copy_in_pages_that_it_has_moved_through() {
+    const MESSAGES: u64 = 600;
+    let mut db = Db::new();
+    // Multiples of a prime visit every number once, in an order that makes SQLite move rows between pages.
+    let shuffled = |prime: u64| Vec::from_iter((0..MESSAGES).map(|index| 1 + index * prime % MESSAGES));
+    let text = |number: u64| format!("secret{number}. ").repeat(1 + (number * 7 % 40) as usize);
+    for numbers in shuffled(211).chunks(20) {
+        db.commit(&Vec::from_iter(numbers.iter().map(|&number| message_with(number, text(number)))));
+    }
+    for numbers in shuffled(97).chunks(20) {
+        db.commit(&Vec::from_iter(numbers.iter().map(|&number| Delta::Deleted { conversation: 3, number })));
+        for number in numbers {
+            assert!(!has_on_disk(&db, &format!("secret{number}.")), "{number}");
+        }
+    }
 }
 
 #[test]
