@@ -1,12 +1,15 @@
 //! Reads passwords from standard input, the environment or a terminal prompt.
 
-use std::io::{self, BufRead, IsTerminal};
+use std::io::{self, BufRead, IsTerminal, Read as _};
 
 use client_core::command::Password;
 use command_line::variables;
 use zeroize::Zeroizing;
 
 use crate::CliError;
+
+/// Bytes of the longest line that is read as a password. The wrong file on standard input may have no line end at all.
+const LINE_BYTES_MAX: usize = 1 << 20;
 
 /// Source of all passwords of a command.
 pub(crate) struct Source {
@@ -41,8 +44,11 @@ impl Source {
     pub(crate) fn read(&self, prompt: &str, variable: &str) -> Result<Zeroizing<String>, CliError> {
         if self.stdin {
             let mut line = Zeroizing::new(String::new());
-            let got = io::stdin().lock().read_line(&mut line);
+            let got = io::stdin().lock().take(LINE_BYTES_MAX as u64 + 1).read_line(&mut line);
             return match got {
+                Ok(bytes) if bytes > LINE_BYTES_MAX => {
+                    Err(CliError::Usage(format!("the password is too long: at most {LINE_BYTES_MAX} bytes")))
+                }
                 Ok(1..) => Ok(Zeroizing::new(line.trim_end_matches(['\n', '\r']).to_owned())),
                 _ => Err(CliError::Usage("no password on standard input".to_owned())),
             };

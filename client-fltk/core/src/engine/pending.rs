@@ -3,7 +3,7 @@
 use std::collections::{HashMap, VecDeque};
 use std::mem;
 
-use wire::limits::REQUEST_BYTES_MAX;
+use wire::limits::{MESSAGE_TEXT_BYTES_MAX, SEARCH_PATTERN_BYTES_MAX};
 use wire::time::Millis;
 use wire::v2::rule::{Effect, Rule, Stage};
 use wire::v2::{Reply, Request, reply, request};
@@ -360,7 +360,20 @@ pub(super) fn is_read(request: &Request<'_>) -> bool {
         )
 }
 
-/// Whether a command has a name, or a total size, that is larger than any node accepts.
+/// Whether a command searches for a longer pattern than nodes accept.
+pub(super) fn has_long_pattern(command: &Command) -> bool {
+    let pattern = match command.as_read() {
+        Some(Request::Search(search)) => search.pattern,
+        Some(Request::Users(users) | Request::Accounts(users)) => users.pattern,
+        Some(Request::Members(members)) => members.pattern,
+        Some(Request::Rooms(rooms)) => rooms.pattern,
+        _ => return false,
+    };
+    pattern.len() > SEARCH_PATTERN_BYTES_MAX
+}
+
+/// Whether a command has a name, or a total size, that is larger than any node accepts. A node closes the connection
+/// after too long a frame, which would look like an outage. A frame has room for the longest text of a message.
 pub(super) fn has_long_field(command: &Command) -> bool {
     let is_long = |field: &str| field.len() > FIELD_BYTES_MAX;
     match command {
@@ -373,9 +386,10 @@ pub(super) fn has_long_field(command: &Command) -> bool {
         | Command::Resend { write: Write::Send { to: Target::Username(username), .. }, .. } => is_long(username),
         Command::SignIn(credentials) => {
             let typed = [&*credentials.username, credentials.password.wire(), &credentials.name, &credentials.otp];
-            typed.map(str::len).iter().sum::<usize>() > REQUEST_BYTES_MAX / 2
+            typed.map(str::len).iter().sum::<usize>() > MESSAGE_TEXT_BYTES_MAX
         }
-        Command::Read(request) => request.encoded_len() > REQUEST_BYTES_MAX,
+        Command::Reauthenticate(password) => password.len() > MESSAGE_TEXT_BYTES_MAX,
+        Command::Read(request) => request.encoded_len() > MESSAGE_TEXT_BYTES_MAX,
         _ => false,
     }
 }

@@ -1,5 +1,6 @@
 //! The engine's handling of commands, replies and `sync`.
 
+use wire::limits::SEARCH_PATTERN_BYTES_MAX;
 use wire::v2::call::OwnedSignal;
 use wire::v2::reply::Changes;
 use wire::v2::{Code, Reply, Request, request};
@@ -24,6 +25,11 @@ impl Engine {
     /// of this turn or of a later one.
     pub fn command(&mut self, ticket: Ticket, command: Command, now: Now) {
         self.local.time = now;
+        if pending::has_long_pattern(&command) {
+            return self
+                .local
+                .reject(ticket, format!("this search is too long: at most {SEARCH_PATTERN_BYTES_MAX} bytes"));
+        }
         if pending::has_long_field(&command) {
             return self.local.reject(ticket, format!("input too long: at most {FIELD_BYTES_MAX} bytes"));
         }
