@@ -15,14 +15,15 @@ use std::time::Duration;
 
 use client_core::app::files::{Input, PrepareError};
 use client_core::app::{AvatarOwner, BackupJob, Ended, Job, Task, Use};
-use client_core::files::Location;
-use client_core::model::{Attachment, Prepared, Text};
+use client_core::files::{Location, cache_key, evicted};
+use client_core::model::{Attachment, Delta, Model, Prepared, Text};
 use client_native::env::{Clock, random};
 use client_native::net::backup;
 use client_native::net::files::{self, Download, DownloadError, Outbox};
 use client_native::previews::Previews;
 use image::RgbImage;
 use pictures::Picture;
+use pictures::geotags::{self, Patched};
 use tempfile::{NamedTempFile, TempDir};
 use wire::v2::file::{PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
 
@@ -206,12 +207,18 @@ struct Running {
     partial: Arc<Mutex<Option<Download<Sink>>>>,
 }
 
+/// The copy of an attachment for another program. Dropping it deletes the copy.
+struct Opened {
+    file: u64,
+    directory: TempDir,
+}
+
 /// The window's file operations: files that wait to be attached, and running downloads.
 pub(crate) struct Transfers {
     outbox: Outbox,
     previews: Previews,
-    /// The temporary directories of the attachments that were last opened in other programs, newest first.
-    opened: Vec<TempDir>,
+    /// The attachments that were last opened in other programs, newest first.
+    opened: Vec<Opened>,
     sources: HashMap<u64, Source>,
     running: HashMap<u64, Running>,
     /// The queue of the thread that prepares attachments. There is only one such thread, because a decoded photo takes
@@ -270,6 +277,24 @@ impl Transfers {
     pub(crate) fn forget(&mut self) {
         self.opened.clear();
         avatars::clear();
+    }
+
+    /// Deletes the opened attachments of the messages that `deltas` are about to remove from `model`. An attachment
+    /// whose message is not in memory may be one of them, and goes too.
+    pub(crate) fn erase_deleted(&mut self, model: &Model, deltas: &[Delta]) {
+        let deleted = Vec::from_iter(deltas.iter().filter_map(evicted));
+        if deleted.is_empty() {
+            return;
+        }
+        self.opened.retain(|opened| {
+            let has_it = |file: &Attachment| file.content.file == opened.file;
+            model.conversations.values().any(|conversation| {
+                conversation.messages.values().filter(|message| message.files().iter().any(has_it)).any(|message| {
+                    let key = cache_key(conversation.id, message.number, opened.file);
+                    !deleted.iter().any(|keys| keys.contains(&key))
+                })
+            })
+        });
     }
 
     /// Runs one attempt at a download on a new thread, and reports its result.
@@ -350,11 +375,12 @@ impl Transfers {
                     match tempfile::tempdir()
                         .and_then(|it| client_native::platform::make_private(it.path()).map(|()| it))
                     {
-                        Ok(directory) => self.opened.insert(0, directory),
+                        Ok(directory) => self.opened.insert(0, Opened { file: job.id, directory }),
                         Err(error) => return reporter.post(Input::Ended(job.serial, not_saved(error))),
                     }
                 }
-                let directory = self.opened.first().filter(|_| job.purpose == Use::Open).map(|it| it.path().to_owned());
+                let directory =
+                    self.opened.first().filter(|_| job.purpose == Use::Open).map(|it| it.directory.path().to_owned());
                 self.run(job, move |job, running| {
                     let received = receive(&job, &from, directory, running, &reporter)?;
                     let _turn = (job.purpose == Use::View).then(|| DECODING.lock());
@@ -393,7 +419,7 @@ pub(crate) fn save_text(text: Text, path: PathBuf) {
     });
 }
 
-/// Copies a file into the outbox. If it is a picture, also stores a version without metadata, and a preview.
+/// Copies a file into the outbox. If it is a picture or has a position, also stores a cleaned version.
 fn prepare(outbox: &Outbox, source: Source, name: &str) -> Result<Box<Prepared>, PrepareError> {
     let content = match source {
         // Accept only regular files, because reading a pipe or a device might never end.
@@ -402,22 +428,40 @@ fn prepare(outbox: &Outbox, source: Source, name: &str) -> Result<Box<Prepared>,
         Source::Bytes(bytes) => outbox.add(&bytes[..], drop)?,
     };
     let file = Attachment { name: name.into(), content, ..Attachment::default() };
+    let cleaned = match as_picture(outbox, &file) {
+        Ok(None) => without_geotags(outbox, &file),
+        picture => picture,
+    };
+    let cleaned = cleaned.inspect_err(|_| outbox.remove(file.content.key))?;
+    Ok(Box::new(Prepared { file, cleaned }))
+}
+
+/// Stores a file of the outbox again without metadata, and with a preview. Returns `None` if it is no picture.
+fn as_picture(outbox: &Outbox, file: &Attachment) -> io::Result<Option<Attachment>> {
     let original = (file.content.size <= PICTURE_BYTES_MAX).then(|| outbox.read(file.content.key)).transpose()?;
     let stripped = original.and_then(|bytes| Picture::parse(&bytes, PICTURE_PIXELS_MAX));
     let Some(((preview, size), stripped)) = stripped.and_then(|it| Some((it.preview()?, it))) else {
-        return Ok(Box::new(Prepared { file, picture: None }));
+        return Ok(None);
     };
     let (content, (width, height)) = stripped.scaled(size).unwrap_or_else(|| (stripped.bytes().to_vec(), size));
-    let picture = Attachment {
-        name: name.into(),
+    Ok(Some(Attachment {
         media_type: stripped.media_type().to_owned(),
         content: outbox.add(&content[..], drop)?,
         preview: Some(outbox.add(&preview[..], drop)?),
         width: width.into(),
         height: height.into(),
-        ..Attachment::default()
-    };
-    Ok(Box::new(Prepared { file, picture: Some(picture) }))
+        ..file.clone()
+    }))
+}
+
+/// Stores a file of the outbox again without its position. Returns `None` if it has none.
+fn without_geotags(outbox: &Outbox, file: &Attachment) -> io::Result<Option<Attachment>> {
+    let mut original = outbox.open(file.content.key)?;
+    let patches = geotags::find_in(&mut original)?;
+    if patches.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some(Attachment { content: outbox.add(Patched::new(original, patches), drop)?, ..file.clone() }))
 }
 
 /// The user's directory for downloads, or else the home directory.
@@ -510,6 +554,8 @@ fn decode(job: &Job, bytes: &[u8], scale: f32) -> Result<RgbImage, Ended> {
 
 #[cfg(test)]
 mod tests {
+    use client_core::model::{Blob, Details, Message, MessageSource, References};
+
     use super::*;
 
     #[test]
@@ -517,7 +563,7 @@ mod tests {
         let (directory, source) =
             (tempfile::tempdir().unwrap(), include_bytes!("../../tests/fuzz/pictures/alpha.webp"));
         let outbox = Outbox::of_profile(directory.path());
-        let picture = prepare(&outbox, Source::Bytes(source.into()), "a.webp").unwrap().picture.unwrap();
+        let picture = prepare(&outbox, Source::Bytes(source.into()), "a.webp").unwrap().cleaned.unwrap();
         let sent = outbox.read(picture.content.key).unwrap();
         assert_eq!((&*picture.name, &sent[..]), ("a.webp", &source[..]));
         let job = Job {
@@ -529,6 +575,37 @@ mod tests {
             cache_key: None,
         };
         assert!(matches!(finish(job, Destination::Memory(sent), 1.0), Ok(Report::Decoded(..))));
+    }
+
+    #[test]
+    fn video_gets_a_version_without_its_position() {
+        let directory = tempfile::tempdir().unwrap();
+        let outbox = Outbox::of_profile(directory.path());
+        let tagged = include_bytes!("../../tests/geotags/tagged/iphone.mov");
+        let blank = include_bytes!("../../tests/geotags/blank/iphone.mov");
+        let Prepared { file, cleaned } = *prepare(&outbox, Source::Bytes(tagged.into()), "no extension").unwrap();
+        assert_eq!(outbox.read(file.content.key).unwrap(), tagged);
+        assert_eq!(outbox.read(cleaned.unwrap().content.key).unwrap(), blank);
+        assert_eq!(prepare(&outbox, Source::Bytes(blank.into()), "a.mov").unwrap().cleaned, None);
+    }
+
+    #[test]
+    fn opened_attachment_goes_with_its_message() {
+        let profile = tempfile::tempdir().unwrap();
+        let mut transfers = Transfers::new(profile.path(), || ());
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().to_owned();
+        transfers.opened.push(Opened { file: 7, directory });
+
+        let files = vec![Attachment { content: Blob { file: 7, ..Blob::default() }, ..Attachment::default() }];
+        let details = Details { references: References { files, ..References::default() }, ..Details::default() };
+        let message = Message { number: 1, id: 1, sender: 2, details: details.boxed(), ..Message::default() };
+        let mut model = Model::default();
+        model.apply_all(&[Delta::Message { conversation: 3, message, source: MessageSource::Stream }]);
+        for (number, stays) in [(2, true), (1, false)] {
+            transfers.erase_deleted(&model, &[Delta::Deleted { conversation: 3, number }]);
+            assert_eq!(path.exists(), stays);
+        }
     }
 
     #[test]

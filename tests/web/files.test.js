@@ -173,6 +173,19 @@ test("files and pictures", async (t) => {
     assert.ok((await save(page, stored("the original")))[1].equals(jpeg));
   });
 
+  await t.test("videos and other photos lose their position, unless the original is asked for", async () => {
+    const sample = (path) => readFileSync(new URL(`../geotags/${path}`, import.meta.url));
+    for (const name of ["photo.heic", "iphone.mov", "panasonic.rw2"]) {
+      for (const expected of ["blank", "tagged"]) {
+        const caption = `${expected} ${name}`;
+        await attach(page, "unknown.bin", sample(`tagged/${name}`));
+        await page.getByLabel("Send original files").setChecked(expected === "tagged");
+        await send(page, caption);
+        assert.deepEqual((await save(page, stored(caption)))[1], sample(`${expected}/${name}`));
+      }
+    }
+  });
+
   await t.test("huge pictures and a page that claims to be a picture are only files", async () => {
     const huge = Buffer.from(jpeg);
     huge.writeUInt32BE(20_000 * 65_537, huge.indexOf(Buffer.from([0xff, 0xc0])) + 5);

@@ -70,7 +70,7 @@ pub(crate) fn run(
     };
     let exclusive = || open_exclusive(settings.clone());
     let for_login = || open_exclusive(Settings { waits_for_command: true, ..settings.clone() });
-    let attach = |sources| files::attach(&Outbox::of_profile(&settings.directory.clone().unwrap_or_default()), sources);
+    let unsent_files = Outbox::of_profile(&settings.directory.clone().unwrap_or_default());
     let code = settings.link.as_ref().and_then(|link| link.code.as_ref());
     match command {
         ChatCommand::Signup { name, nickname } => {
@@ -152,16 +152,17 @@ pub(crate) fn run(
             }
             out.done("logged out; local data deleted");
         }
-        ChatCommand::Send { who, text, strip_controls, queue, reply_to, file, file_name } => {
+        ChatCommand::Send { who, text, strip_controls, queue, reply_to, file, file_name, original } => {
             if text == ["-"] && file.iter().any(|path| files::is_stdin(path)) {
                 return Err(CliError::Usage("standard input can be the text or a file, but not both".to_owned()));
             }
             // Before the profile is opened, because the writer of the pipe may be another `chat`.
             let has_text = file.is_empty() || !text.is_empty();
             let text = if has_text { input::message(&text, strip_controls)? } else { String::new() };
-            let sources = files::open(&file, file_name.as_deref())?;
-            let client = open()?;
-            let files = attach(sources)?;
+            let mut sources = files::open(&file, file_name.as_deref())?;
+            let mut client = open()?;
+            files::check_sizes(&mut client, &mut sources, queue)?;
+            let files = files::attach(&unsent_files, sources, original)?;
             send(client, &who, (text, files), (queue, reply_to), out)?;
         }
         ChatCommand::Get { who, number, output } => files::get(connected()?, &who, number, &output, out)?,
@@ -207,9 +208,10 @@ pub(crate) fn run(
         ChatCommand::Unblock { name } => blocks::unblock(connected()?, &name, out)?,
         ChatCommand::Blocked => blocks::list(connected()?, out)?,
         ChatCommand::Report { who, words, file } => {
-            let sources = files::open(&file, None)?;
-            let client = connected()?;
-            blocks::report(client, &who, &words, &attach(sources)?, out)?;
+            let mut sources = files::open(&file, None)?;
+            let mut client = connected()?;
+            files::check_sizes(&mut client, &mut sources, false)?;
+            blocks::report(client, &who, &words, &files::attach(&unsent_files, sources, false)?, out)?;
         }
         ChatCommand::Export => export(connected()?, out)?,
         ChatCommand::Admin { command } => admin::run(command, connected()?, out)?,

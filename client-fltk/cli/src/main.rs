@@ -144,6 +144,9 @@ enum ChatCommand {
         /// Name of the file that --file - reads [default: stdin]
         #[arg(long, value_name = "NAME")]
         file_name: Option<String>,
+        /// Send photos and videos byte for byte, with the GPS position that is otherwise removed
+        #[arg(long, requires = "file")]
+        original: bool,
     },
     /// Download the files of a message and verify them; an existing file is never replaced
     Get {

@@ -55,22 +55,6 @@ pub fn media_type(name: &str) -> Option<&'static str> {
     MEDIA_TYPES.into_iter().find(|(extensions, _)| extensions.split(' ').any(is_it)).map(|(_, media_type)| media_type)
 }
 
-/// Whether a file with this name may be a photo from a camera, which records where it was taken.
-#[must_use]
-pub fn is_photo(name: &str) -> bool {
-    has_extension(name, &[".jpg", ".jpeg", ".heic", ".heif", ".avif", ".dng", ".tif", ".tiff"])
-}
-
-/// Whether a file with this name may be a video from a camera, which records where it was taken.
-#[must_use]
-pub fn is_camera_video(name: &str) -> bool {
-    has_extension(name, &[".mp4", ".m4v", ".mov", ".3gp", ".3g2", ".mts", ".m2ts"])
-}
-
-fn has_extension(name: &str, extensions: &[&str]) -> bool {
-    extensions.iter().any(|known| known.eq_ignore_ascii_case(split_extension(name).1))
-}
-
 /// Name under which the preview `id` of a message is cached. An avatar has conversation 0.
 #[must_use]
 pub fn cache_key(conversation: u64, number: u64, id: u64) -> String {

@@ -17,7 +17,7 @@ from ._alarms import Alarm, AlarmRef, RollCallEntry, prefix
 from ._backend import ALARM_DELAY_S_MAX, ALARM_TEXT_BYTES_MAX, AT_SIGNS, IDEMPOTENT_WRITES, Backend, Json, log
 from ._deadline import Deadline
 from ._errors import AlarmNotSent, Error, Refused, Timeout
-from ._files import Attachment, File, caption, file_lines, upload
+from ._files import Attachment, File, caption, file_lines, upload_all
 from ._messages import AlarmMode, Answer, Conversation, Message, MessageRef, Person, person_of
 from ._open_alerts import earlier_alerts, is_earlier_alert
 from ._rooms import RoomNames, find_conversation, list_conversations
@@ -65,13 +65,15 @@ class Client:
         text: str = "",
         *,
         files: Sequence[File | Path] = (),
+        original: bool = False,
         reply_to: int | None = None,
         mentions: Sequence[Person | int] | None = None,
         timeout: float | None = None,
     ) -> MessageRef:
         """Sends a message, and waits until a majority has stored it.
 
-        `text` has at most 65,536 bytes, and there are at most 10 `files`. `reply_to` is the number of a message.
+        `text` has at most 65,536 bytes, and there are at most 10 `files`. Photos and videos lose their GPS position,
+        unless `original` is true. `reply_to` is the number of a message.
         `mentions` has at most 32 people or user ids, where 0 stands for everybody. Without it, `@name` and `@all` in
         the text mention people, as in any client, unless `@all` may repeat the event that is being handled. `timeout`
         is in seconds, includes connecting and uploading, and replaces that of the bot.
@@ -83,7 +85,7 @@ class Client:
             return {
                 **body,
                 "reply_to": reply_to or 0,
-                "files": [upload(self._backend, file, deadline) for file in files],
+                "files": upload_all(self._backend, files, deadline, original=original),
             }
 
         with self._explaining_lost_room(to):

@@ -16,6 +16,7 @@ OUTDATED = 223
 NO_SUCH_MESSAGE = 224
 LIMIT_REACHED = 228
 NO_SUCH_FILE = 229
+FILE_TOO_LARGE = 230
 ALARM_TOO_LATE = 239
 # Errors with this code or a higher one are permanent, so retrying does not help.
 FINAL_MIN = 200

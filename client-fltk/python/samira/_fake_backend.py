@@ -80,6 +80,7 @@ class FakeBackend:
             "open_alerts": self._open_alerts,
             "people": lambda body: {"people": [self._people[user] for user in body["users"] if user in self._people]},
             "pin_message": self._pin,
+            "policy": lambda _: {"file_mb": 1024},
             "react": lambda body: self.react(self.me, body),
             "roll_call": self._roll_call,
             "roll_calls": self._roll_calls,

@@ -73,6 +73,7 @@ class Actions(Protocol):
         text: str,
         *,
         files: Sequence[File | Path],
+        original: bool,
         reply_to: int,
         mentions: Sequence[Person | int] | None,
         timeout: float | None,
@@ -105,12 +106,19 @@ class MessageRef:
         text: str = "",
         *,
         files: Sequence[File | Path] = (),
+        original: bool = False,
         mentions: Sequence[Person | int] | None = None,
         timeout: float | None = None,
     ) -> MessageRef:
         """Answers in the same conversation, quoting this message. The arguments are those of `Bot.send`."""
         return self._bot.send(
-            self.conversation, text, files=files, reply_to=self.number, mentions=mentions, timeout=timeout
+            self.conversation,
+            text,
+            files=files,
+            original=original,
+            reply_to=self.number,
+            mentions=mentions,
+            timeout=timeout,
         )
 
     def react(self, emoji: str, *, on: bool = True) -> None:

@@ -13,7 +13,7 @@ from ._bot import Bot
 from ._deadline import NEVER
 from ._fake_alarms import FakeAlarms
 from ._fake_backend import Chat, FakeBackend
-from ._files import File, upload
+from ._files import File, upload_all
 from ._messages import AlarmMode, Answer, Message, MessageRef, Person
 from ._state import Event, Kind, Store
 
@@ -96,7 +96,7 @@ class FakeBot(Bot):
         body = {
             "conversation": conversation,
             "text": text,
-            "files": [upload(self._fake, file, NEVER) for file in files],
+            "files": upload_all(self._fake, files, NEVER, original=True),
             "reply_to": reply_to.number if reply_to else 0,
             "mentions": [self._fake.me] if mentions_me else [],
             "forwarded": forwarded,

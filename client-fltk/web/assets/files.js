@@ -2,7 +2,7 @@
 // copied whole into WebAssembly memory. The page calls this module from `src/browser/files.rs`, and the worker from
 // `worker/src/upload.rs`.
 import { inspect } from "./playback.js";
-import { Picture, Sha256 } from "./web.js";
+import { findGeotags, Picture, Sha256 } from "./web.js";
 
 // These limits must match those in `client_core::files` and `wire::limits`.
 const PICTURE_BYTES_MAX = 64 << 20;
@@ -351,6 +351,19 @@ async function asMedia(file, mediaType) {
   return { playback, poster };
 }
 
+export const readSlice = (blob, at, length) => blob.slice(at, at + length).arrayBuffer();
+
+/** Resolves to a photo or video without its position, or to `undefined` if the file has none. */
+async function withoutGeotags(file) {
+  const parts = [];
+  let end = 0;
+  for (const [at, bytes] of await findGeotags(file, file.size)) {
+    parts.push(file.slice(end, at), bytes);
+    end = at + bytes.length;
+  }
+  if (parts.length) return new Blob([...parts, file.slice(end)]);
+}
+
 async function store(blob, port) {
   const [key, hash] = [randomKey(), new Sha256()];
   for (let at = 0; at < blob.size; at += SLICE_BYTES) hash.update(new Uint8Array(await blob.slice(at, at + SLICE_BYTES).arrayBuffer()));
@@ -360,20 +373,24 @@ async function store(blob, port) {
 
 /**
  * Copies a chosen file into the outbox. Resolves to an array with the JSON of its `Attachment` as a plain file,
- * followed by that as a picture if it is one. `mediaType` is what its name says, and may be empty.
+ * followed by that of its cleaned version if it has one. `mediaType` is what its name says, and may be empty.
  */
 export async function prepare(source, name, mediaType, port) {
   const file = sources.get(source);
   sources.delete(source);
   if (!file.size) throw new Error("it is empty");
-  const original = { name, content: await store(file, port) };
-  const forms = [original];
-  if (/^(audio|video)\//.test(mediaType)) {
-    const media = await decodeInTurn(() => asMedia(file, mediaType));
-    original.playback = media?.playback;
-    if (media?.poster) original.preview = await store(media.poster, port);
-  }
-  const picture = !original.playback && (await decodeInTurn(() => asPicture(file)));
+  const media = /^(audio|video)\//.test(mediaType) ? await decodeInTurn(() => asMedia(file, mediaType)) : undefined;
+  const picture = !media?.playback && (await decodeInTurn(() => asPicture(file)));
+  const blanked = !picture && (await withoutGeotags(file));
+  // Each version has a poster of its own, because the one that is not sent is deleted with all its parts.
+  const asFile = async (blob) => ({
+    name,
+    content: await store(blob, port),
+    playback: media?.playback,
+    preview: media?.poster && (await store(media.poster, port)),
+  });
+  const forms = [await asFile(file)];
+  if (blanked) forms.push(await asFile(blanked));
   if (picture) {
     const { width, height } = picture;
     const [content, preview] = [await store(picture.content, port), await store(picture.preview, port)];

@@ -3,6 +3,7 @@
 import io
 import os
 import queue
+import random
 import re
 import runpy
 import subprocess
@@ -20,6 +21,8 @@ from lab import EXAMPLES, ROOT, main
 import samira
 from samira import AlarmMode, Answer
 from samira._backend import IDEMPOTENT_WRITES
+from samira._geotags import without_geotags
+from samira._state import Store
 from samira.testing import FakeBot
 
 
@@ -193,6 +196,58 @@ class Fake(unittest.TestCase):
         bot.set_reachable(False)
         self.assertRaises(samira.Timeout, bot.send, room, "hello", timeout=60)
         self.assertRaises(AssertionError, bot.send, room, "hello")
+
+
+class Files(unittest.TestCase):
+    def setUp(self):
+        self.bot = FakeBot()
+        self.lab = self.bot.add_room("lab")
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.directory = Path(directory.name)
+
+    def received(self, data, **options):
+        with mock.patch("samira._files.preview_of", return_value=None):
+            sent = self.bot.send(self.lab, files=[samira.File("no extension", data)], **options)
+        return sent.fetch().files[0].read()
+
+    def test_photos_and_videos_lose_their_position_unless_the_original_is_asked_for(self):
+        samples = list((ROOT / "tests/geotags/tagged").iterdir())
+        self.assertTrue(samples)
+        for sample in samples:
+            with self.subTest(sample.name):
+                tagged = sample.read_bytes()
+                self.assertEqual(self.received(tagged), (ROOT / "tests/geotags/blank" / sample.name).read_bytes())
+                self.assertEqual(self.received(tagged, original=True), tagged)
+                self.assertEqual(self.received(b"an archive " + tagged), b"an archive " + tagged)
+
+    def test_a_damaged_photo_or_video_keeps_its_size(self):
+        generator = random.Random(1)
+        for sample in sorted((ROOT / "tests/geotags/tagged").iterdir()):
+            for _ in range(50):
+                data = bytearray(sample.read_bytes())
+                for _ in range(20):
+                    data[generator.randrange(len(data))] = generator.choice([0, 1, 8, 255])
+                del data[generator.randrange(1, 2 * len(data)) :]
+                self.assertEqual(len(without_geotags(bytes(data))), len(data))
+
+    def test_a_file_past_the_limit_is_refused_before_it_is_read(self):
+        self.bot.respond("policy", lambda _: {"file_mb": 2})
+        path = self.directory / "large"
+        path.write_bytes(bytes(2 << 20))
+        self.bot.send(self.lab, files=[path])
+        path.write_bytes(bytes((2 << 20) + 1))
+        for file in [path, Path("/dev/zero")]:
+            with mock.patch.object(Path, "read_bytes", side_effect=AssertionError):
+                self.assertRaisesRegex(samira.Refused, "at most 2 MiB", self.bot.send, self.lab, files=[file])
+
+    def test_the_state_file_keeps_no_text_of_an_answered_write(self):
+        store = Store(self.directory / "bot.state")
+        self.addCleanup(store.close)
+        for repeats in [1, 5000]:
+            store.update(pending={"text": "secret " * repeats})
+            store.update(pending=None)
+            self.assertFalse([file for file in self.directory.iterdir() if b"secret" in file.read_bytes()])
 
 
 class FakeAlarms(AlarmRules, unittest.TestCase):

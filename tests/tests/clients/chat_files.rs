@@ -1,10 +1,13 @@
 //! Attachments in the `chat` command line.
 
-use std::fs;
+use std::fs::{self, File};
+use std::path::Path;
+use std::process::Command;
 
 use harness::files::Upload;
+use harness::wait_until;
 
-use crate::chat_binary::{REFUSED, signed_up};
+use crate::chat_binary::{REFUSED, Ran, Tail, Terminal, USAGE, signed_up};
 use crate::chat_rooms::column;
 
 #[test]
@@ -44,4 +47,73 @@ fn file_that_no_node_can_store_is_refused() {
     fs::write(&store, "not a directory").unwrap();
     send().failed(REFUSED, "could not be uploaded");
     ann.chat(&["send", "bob", "text goes on"]).done();
+}
+
+#[test]
+fn photos_and_videos_lose_their_position_unless_the_original_is_asked_for() {
+    let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("geotags");
+    let mut number = 0;
+    for name in ["photo.jpg", "photo.heic", "iphone.mov"] {
+        for (expected, flags) in [("blank", &[][..]), ("tagged", &["--original"])] {
+            let tagged = File::open(samples.join("tagged").join(name)).unwrap();
+            Ran::of(ann.command(&["send", "bob", "--file", "/dev/stdin"]).args(flags).stdin(tagged)).done();
+            number += 1;
+            let to = cluster.profile(&format!("saved-{number}"));
+            fs::create_dir(&to).unwrap();
+            bob.chat(&["get", "ann", &number.to_string(), "-o", to.to_str().unwrap()]).done();
+            let received = fs::read(to.join("stdin")).unwrap();
+            assert!(received == fs::read(samples.join(expected).join(name)).unwrap(), "{expected} {name}");
+        }
+    }
+}
+
+/// Runs `chat` with 1 GB of address space, and with files of at most 10 MB.
+fn with_little_room(person: &Terminal, words: &[&str]) -> Command {
+    let chat = person.command(words);
+    let mut shell = Command::new("sh");
+    shell.args(["-c", r#"ulimit -v 1000000 && ulimit -f 20000 && exec "$@" </dev/zero"#, "sh"]);
+    shell.arg(chat.get_program()).args(chat.get_args());
+    shell.envs(chat.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    shell
+}
+
+#[test]
+fn input_past_a_limit_is_refused_before_it_is_read() {
+    let (cluster, [ann, _bob]) = signed_up(1, ["ann", "bob"]);
+    let path = cluster.profile("huge.jpg");
+    fs::write(&path, b"\xff\xd8\xff").unwrap();
+    File::options().write(true).open(&path).unwrap().set_len(1100 << 20).unwrap();
+    let (huge, long) = (path.to_str().unwrap(), "x".repeat(100_000));
+    for (words, code, error) in [
+        (&["send", "bob", "--file", huge][..], REFUSED, "at most 1024 MiB"),
+        (&["send", "bob", "--queue", "--file", huge], REFUSED, "at most 1024 MiB"),
+        (&["report", "bob", "--file", huge], REFUSED, "at most 1024 MiB"),
+        (&["profile", "--picture", huge], REFUSED, "64 MiB"),
+        (&["profile", "--picture", "/dev/zero"], REFUSED, "64 MiB"),
+        (&["--password-stdin", "passwd"], USAGE, "too long"),
+        (&["search", long.as_str()], REFUSED, "at most 256 bytes"),
+        (&["users", long.as_str()], REFUSED, "at most 256 bytes"),
+    ] {
+        Ran::of(&mut with_little_room(&ann, words)).failed(code, error);
+    }
+    ann.chat(&["search", &long[..256]]).done();
+}
+
+#[test]
+fn running_client_keeps_no_deleted_or_edited_text() {
+    let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    let _tail = Tail::start(&bob, &["tail"]);
+    let is_on_disk = |text: &str| {
+        let files = fs::read_dir(cluster.profile("bob")).unwrap().flatten();
+        files.flat_map(|file| fs::read(file.path())).any(|bytes| String::from_utf8_lossy(&bytes).contains(text))
+    };
+    for (text, change) in
+        [("first secret", &["delete", "bob", "1"][..]), ("second secret", &["edit", "bob", "2", "new"])]
+    {
+        ann.chat(&["send", "bob", text]).done();
+        wait_until("the message to be stored", || is_on_disk(text));
+        ann.chat(change).done();
+        wait_until("its text to be erased", || !is_on_disk(text));
+    }
 }

@@ -1,8 +1,10 @@
-//! Removes metadata from pictures, makes their previews, and decodes them within limits.
+//! Removes metadata from pictures, makes their previews, and decodes them within limits. [`geotags`] removes
+//! the position from photos and videos that are sent as files.
 //!
 //! Pictures come from other people, so every decoder is reached through [`Picture::parse`], which checks their size
 //! first.
 
+pub mod geotags;
 mod metadata;
 
 use std::io::Cursor;

@@ -51,14 +51,15 @@ pub enum Composing {
 pub struct Prepared {
     /// The original file, unchanged.
     pub file: Attachment,
-    /// The file as a picture with its metadata removed, or `None` if it cannot be decoded as a picture within the
-    /// limits.
-    pub picture: Option<Attachment>,
+    /// What is sent unless the user asks for the original: a picture without its metadata, or else a photo or video
+    /// without its position. `None` if the file is no picture, and has no position.
+    #[serde(rename = "picture")]
+    pub cleaned: Option<Attachment>,
 }
 
 impl Prepared {
-    /// Yields the keys under which the contents of the picture and of the original file are stored.
+    /// Yields the keys under which the contents of both versions are stored.
     pub fn keys(&self) -> impl Iterator<Item = u64> {
-        self.picture.iter().chain([&self.file]).flat_map(Attachment::blobs).map(|blob| blob.key)
+        self.cleaned.iter().chain([&self.file]).flat_map(Attachment::blobs).map(|blob| blob.key)
     }
 }

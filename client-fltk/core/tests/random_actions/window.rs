@@ -137,7 +137,7 @@ impl Window {
             ..attachment.clone()
         });
         let outcome = match is_readable {
-            true => Ok(Box::new(Prepared { file: attachment, picture })),
+            true => Ok(Box::new(Prepared { file: attachment, cleaned: picture })),
             false => Err(files::PrepareError::NotAFile),
         };
         self.post(files::Input::Prepared(file.source, outcome));

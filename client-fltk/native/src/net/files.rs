@@ -59,6 +59,14 @@ impl Outbox {
         fs::read(self.path(key))
     }
 
+    /// Opens the bytes with this key, for a file that is too large to [read](Outbox::read).
+    ///
+    /// # Errors
+    /// There are none, or the disk has failed.
+    pub fn open(&self, key: u64) -> io::Result<File> {
+        File::open(self.path(key))
+    }
+
     /// Deletes the bytes with this key, if there are any.
     pub fn remove(&self, key: u64) {
         // What stays is deleted at the next start.

@@ -1,16 +1,17 @@
 //! Carries out the file [`Task`]s of the view model by calling `assets/files.js`. Ids and keys are passed as `f64`,
 //! which represents them exactly.
 
-use std::fmt;
+use std::{fmt, io};
 
 use client_core::app::files::{Input, PrepareError};
 use client_core::app::{Ended, Job, Task, Use};
 use client_core::files::{Location, media_type, name_to_save};
 use client_core::model::Prepared;
 use js_sys::{Array, Error, Promise, Uint8Array};
+use pictures::geotags;
 use sha2::Digest as _;
 use wasm_bindgen::prelude::*;
-use wasm_bindgen_futures::{JsFuture, spawn_local};
+use wasm_bindgen_futures::{JsFuture, future_to_promise, spawn_local};
 use web_sys::MessagePort;
 use wire::v2::file::PICTURE_PIXELS_MAX;
 
@@ -25,6 +26,8 @@ extern "C" {
     pub(crate) fn offer(files: Array);
     fn prepare(source: f64, name: &str, media_type: &str, port: Option<MessagePort>) -> Promise;
     fn release(key: f64, port: Option<MessagePort>);
+    #[wasm_bindgen(js_name = readSlice)]
+    fn read_slice(blob: &JsValue, at: f64, length: usize) -> Promise;
     fn keep(source: f64, text: &str);
     #[wasm_bindgen(js_name = chooseAvatar)]
     fn choose_avatar() -> Promise;
@@ -152,6 +155,30 @@ impl Picture {
     }
 }
 
+/// A `Blob`, which is read in slices.
+struct Slices(JsValue);
+
+impl geotags::Source for Slices {
+    async fn read(&mut self, at: u64, length: usize) -> io::Result<Vec<u8>> {
+        let bytes = settled(read_slice(&self.0, at as f64, length)).await;
+        Ok(Uint8Array::new(&bytes.map_err(|error| io::Error::other(error.to_string()))?).to_vec())
+    }
+}
+
+/// [`geotags::find`] for `files.js`. Resolves to an array that has the offset and the new bytes of each patch.
+#[wasm_bindgen(js_name = findGeotags)]
+#[expect(unreachable_pub, reason = "only public functions are exported")]
+pub fn find_geotags(blob: JsValue, size: f64) -> Promise {
+    future_to_promise(async move {
+        let patches = geotags::find(Slices(blob), size as u64).await.map_err(|error| Error::new(&error.to_string()))?;
+        let pairs = patches.iter().map(|patch| {
+            let bytes = Uint8Array::from(&Vec::from_iter(patch.bytes())[..]);
+            Array::of2(&JsValue::from(patch.range.start as f64), &JsValue::from(bytes))
+        });
+        Ok(pairs.collect::<Array>().into())
+    })
+}
+
 /// URL of the picture with this id, if it is loaded.
 pub(crate) fn picture_url(id: u64) -> Option<String> {
     url_of(id as f64)
@@ -277,7 +304,7 @@ fn prepared(source: u64, outcome: Result<JsValue, Rejected>) -> Input {
     let parse = |forms: JsValue| {
         let form =
             |index| serde_json::from_slice(forms.unchecked_ref::<Array>().get(index).as_string()?.as_bytes()).ok();
-        Box::new(Prepared { file: form(0).expect("`files.js` makes an attachment"), picture: form(1) })
+        Box::new(Prepared { file: form(0).expect("`files.js` makes an attachment"), cleaned: form(1) })
     };
     Input::Prepared(source, outcome.map(parse).map_err(|error| PrepareError::Script { message: error.translated() }))
 }

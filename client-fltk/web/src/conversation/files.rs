@@ -195,7 +195,7 @@ pub(super) fn staged(ui: Ui) -> AnyView {
     })
 }
 
-/// A picture is only a thumbnail. Other files show their name and detail, which may warn of a location in them.
+/// A picture is only a thumbnail. Other files show their name and detail.
 fn staged_file(ui: Ui, file: StagedFile) -> AnyView {
     let source = file.source;
     let class = if file.describe.is_some() { "staged-file picture" } else { "staged-file" };

@@ -1,12 +1,15 @@
 //! Pictures from other people: removing metadata never enlarges one and leaves nothing more to remove, and decoding keeps
 //! to its limits.
 
+use std::io::{self, Cursor, Read as _};
+
 use image::codecs::gif::GifEncoder;
 use image::codecs::jpeg::JpegEncoder;
 use image::codecs::png::PngEncoder;
 use image::codecs::webp::WebPEncoder;
 use image::{DynamicImage, Frame, ImageEncoder, ImageFormat, RgbImage};
 use pictures::Picture;
+use pictures::geotags::{self, Patched};
 
 /// Far below the limits of the clients, so that a frame which escapes the check exceeds libFuzzer's allocation limit.
 const PIXELS_MAX: u64 = 1 << 13;
@@ -18,8 +21,21 @@ pub const LOCATION: &[u8] = b"52 31 N 13 24 E";
 /// The formats of pictures.
 pub const FORMATS: [ImageFormat; 4] = [ImageFormat::Jpeg, ImageFormat::Png, ImageFormat::WebP, ImageFormat::Gif];
 
+/// A file as `chat` sends it.
+///
+/// # Errors
+/// If it has far more metadata than any camera writes.
+pub fn without_geotags(file: &[u8]) -> io::Result<Vec<u8>> {
+    let mut patched = Vec::new();
+    Patched::new(file, geotags::find_in(&mut Cursor::new(file))?).read_to_end(&mut patched)?;
+    Ok(patched)
+}
+
 /// Checks one file.
 pub fn run(input: &[u8]) {
+    if let Ok(patched) = without_geotags(input) {
+        assert_eq!(patched.len(), input.len());
+    }
     assert!(Picture::parse_preview(input).is_none_or(|preview| preview.media_type() == "image/jpeg"));
     let Some(picture) = Picture::parse(input, PIXELS_MAX) else { return };
     assert!(picture.bytes().len() <= input.len());

@@ -262,7 +262,7 @@ impl Run {
         for (source, name) in self.window.reading.split_off(self.window.reading.len() / 3) {
             let content = self.window.blobs.add(name.as_bytes(), drop).unwrap();
             let file = Attachment { name, content, ..Attachment::default() };
-            self.window.post(Input::Prepared(source, Ok(Box::new(Prepared { file, picture: None }))));
+            self.window.post(Input::Prepared(source, Ok(Box::new(Prepared { file, cleaned: None }))));
         }
     }
 

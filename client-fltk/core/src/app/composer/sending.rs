@@ -130,7 +130,7 @@ impl Composer {
                 files: take(&mut files),
                 forwarded: false,
             };
-            let restored = references.files.iter().map(|file| (Prepared { file: file.clone(), picture: None }, false));
+            let restored = references.files.iter().map(|file| (Prepared { file: file.clone(), cleaned: None }, false));
             let copy =
                 Submitted { text: part.into(), reply_to, files: Staging::restored(restored), ..Default::default() };
             let write = Write::Send { to: model.target(self.conversation), text: part.into(), references };
@@ -219,8 +219,7 @@ impl Composer {
         self.flush(model, out);
     }
 
-    /// Handles the result of reading an attachment. A waiting message returns to the field if its file is unreadable,
-    /// or is a photo whose location data cannot be removed.
+    /// Handles the result of reading an attachment. A waiting message returns to the field if its file is unreadable.
     pub(super) fn handle_prepared(
         &mut self,
         source: u64,
@@ -232,14 +231,7 @@ impl Composer {
             self.files.handle_prepared(source, outcome, out);
             return;
         };
-        let files = &mut self.waiting[index].files;
-        let is_read = files.handle_prepared(source, outcome, out);
-        // The user pressed Enter before the file was read, and so has not seen the warning about its location data.
-        let keeps_location = files.is_uncleaned_photo(source);
-        if keeps_location {
-            out.notice(strings::LOCATION_NOT_REMOVED.tr());
-        }
-        if !is_read || keeps_location {
+        if !self.waiting[index].files.handle_prepared(source, outcome, out) {
             let message = self.waiting.remove(index);
             self.take_back(message, out);
         }

@@ -178,10 +178,12 @@ impl Composer {
         submitted.chain(self.files.shown()).collect()
     }
 
-    /// Whether pictures are sent as their original files, and a sentence that explains the current choice; `None` if no
-    /// picture is attached.
+    /// Whether the original files are sent, and a sentence that explains the current choice; `None` if there is neither
+    /// a picture nor a file with a position.
     pub fn picture_choice(&self, model: &Model) -> Option<(bool, &'static str)> {
-        self.files.pictures().next().filter(|_| self.may_attach(model))?;
+        if !self.files.has_cleaned() || !self.may_attach(model) {
+            return None;
+        }
         let as_files = self.files.as_files();
         Some((as_files, if as_files { strings::AS_FILES_ABOUT.tr() } else { strings::AS_PICTURES_ABOUT.tr() }))
     }

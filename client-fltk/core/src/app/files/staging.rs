@@ -8,7 +8,7 @@ use super::cards::thumbnail_of;
 use crate::admin::{Policy, Setting};
 use crate::app::base::{Action, CacheUpdate, Cmd, Output, Screen, Task};
 use crate::app::strings;
-use crate::files::{icon_of, is_camera_video, is_photo, media_type, name_to_send};
+use crate::files::{icon_of, media_type, name_to_send};
 use crate::icon::Icon;
 use crate::model::{Attachment, Prepared, Text};
 
@@ -45,7 +45,7 @@ struct Staged {
     name: Text,
     /// `None` while the program reads the file.
     prepared: Option<Prepared>,
-    /// Whether it is sent byte for byte even if it is a picture.
+    /// Whether it is sent byte for byte even if it has a cleaned version.
     as_file: bool,
 }
 
@@ -69,14 +69,19 @@ pub struct StagedFile {
 }
 
 impl Staged {
-    /// The version that is sent, which is the processed picture or the original file; `None` until the file is read.
+    /// The version that is sent, which is the cleaned or the original file; `None` until the file is read.
     fn attachment(&self) -> Option<&Attachment> {
         let prepared = self.prepared.as_ref()?;
-        Some(prepared.picture.as_ref().filter(|_| !self.as_file).unwrap_or(&prepared.file))
+        Some(prepared.cleaned.as_ref().filter(|_| !self.as_file).unwrap_or(&prepared.file))
     }
 
+    fn cleaned(&self) -> Option<&Attachment> {
+        self.prepared.as_ref()?.cleaned.as_ref()
+    }
+
+    /// The cleaned version, if it is shown as a picture.
     fn picture(&self) -> Option<&Attachment> {
-        self.prepared.as_ref()?.picture.as_ref()
+        self.cleaned().filter(|cleaned| cleaned.width != 0)
     }
 
     /// The version that has a preview, if there is one.
@@ -84,18 +89,10 @@ impl Staged {
         self.picture().or(self.attachment()).filter(|attachment| thumbnail_of(attachment).is_some())
     }
 
-    /// Whether it may be a photo, and reading it has shown that its metadata cannot be removed.
-    fn is_uncleaned_photo(&self) -> bool {
-        self.prepared.is_some() && self.picture().is_none() && is_photo(&self.name)
-    }
-
     fn detail(&self) -> String {
-        // Videos are never cleaned, so their warning need not wait until they are read.
-        let keeps_location = is_camera_video(&self.name) || self.is_uncleaned_photo();
-        let warning = if keeps_location { strings::KEEPS_LOCATION.tr() } else { "" };
         match self.attachment() {
-            Some(attachment) => strings::dotted([warning, &strings::size(attachment.content.size)]),
-            None => strings::dotted([warning, strings::READING_FILE.tr()]),
+            Some(attachment) => strings::size(attachment.content.size),
+            None => strings::READING_FILE.to_string(),
         }
     }
 }
@@ -144,11 +141,6 @@ impl Staging {
         self.unread().next().is_none()
     }
 
-    /// Whether the file with this source may be a photo whose location cannot be removed.
-    pub(in crate::app) fn is_uncleaned_photo(&self, source: u64) -> bool {
-        self.files.iter().any(|staged| staged.source == source && staged.is_uncleaned_photo())
-    }
-
     pub(in crate::app) fn shown(&self) -> impl Iterator<Item = StagedFile> {
         self.files.iter().map(|staged| StagedFile {
             source: staged.source,
@@ -169,18 +161,19 @@ impl Staging {
     /// Sets the description of a picture, and of its original file. Returns whether there is such a picture.
     pub(in crate::app) fn describe(&mut self, source: u64, description: &str) -> bool {
         let staged = self.files.iter_mut().find(|staged| staged.source == source);
-        let Some(Prepared { file, picture }) = staged.and_then(|staged| staged.prepared.as_mut()) else { return false };
-        for attachment in picture.iter_mut().chain([file]) {
+        let Some(Prepared { file, cleaned }) = staged.and_then(|staged| staged.prepared.as_mut()) else { return false };
+        for attachment in cleaned.iter_mut().chain([file]) {
             description.clone_into(&mut attachment.description);
         }
         true
     }
 
-    pub(in crate::app) fn pictures(&self) -> impl Iterator<Item = &Attachment> {
-        self.files.iter().filter_map(Staged::picture)
+    /// Whether any file has a version without its metadata or position.
+    pub(in crate::app) fn has_cleaned(&self) -> bool {
+        self.files.iter().any(|staged| staged.cleaned().is_some())
     }
 
-    /// Whether pictures are sent as their original files.
+    /// Whether the originals are sent instead of the cleaned versions.
     pub(in crate::app) fn as_files(&self) -> bool {
         self.files.iter().any(|staged| staged.as_file)
     }
@@ -237,7 +230,11 @@ impl Staging {
         let Some(staged) = self.files.iter_mut().find(|staged| staged.source == source) else { return false };
         match outcome {
             Ok(mut prepared) => {
-                media_type(&staged.name).unwrap_or_default().clone_into(&mut prepared.file.media_type);
+                // A picture has the type of its content already.
+                let untyped = prepared.cleaned.iter_mut().filter(|cleaned| cleaned.media_type.is_empty());
+                for attachment in untyped.chain([&mut prepared.file]) {
+                    media_type(&staged.name).unwrap_or_default().clone_into(&mut attachment.media_type);
+                }
                 staged.prepared = Some(*prepared);
                 true
             }
@@ -262,15 +259,15 @@ impl Staging {
         }
     }
 
-    /// Removes the files and returns them for sending. A picture exists both as the original file and as a processed
-    /// copy, and the program is told to delete whichever is not sent.
+    /// Removes the files and returns them for sending. Of a file with a cleaned version, the program is told to
+    /// delete whichever version is not sent.
     pub(in crate::app) fn take(&mut self, out: &mut Output) -> Vec<Attachment> {
         let mut taken = Vec::new();
         for staged in self.files.drain(..) {
-            let Some(Prepared { file, picture }) = staged.prepared else { continue };
-            let (sent, unused) = match picture {
-                Some(picture) if !staged.as_file => (picture, Some(file)),
-                picture => (file, picture),
+            let Some(Prepared { file, cleaned }) = staged.prepared else { continue };
+            let (sent, unused) = match cleaned {
+                Some(cleaned) if !staged.as_file => (cleaned, Some(file)),
+                cleaned => (file, cleaned),
             };
             for blob in unused.iter().flat_map(Attachment::blobs) {
                 out.push(Cmd::Files(Task::Release(blob.key)));
@@ -281,7 +278,7 @@ impl Staging {
     }
 }
 
-/// Tells the program to delete its copy of a file, and the processed picture if there is one.
+/// Tells the program to delete its copy of a file, and the cleaned version if there is one.
 pub(in crate::app) fn release(prepared: &Prepared, out: &mut Output) {
     for key in prepared.keys() {
         out.push(Cmd::Files(Task::Release(key)));

@@ -13,13 +13,10 @@ pub const ATTACH_ITEM: Text = text!("Attach files…");
 pub const READING_FILE: Text = text!("Reading…");
 pub const SENDING_FILE: Text = text!("Sending");
 pub const SEND_AS_FILES: Text = text!("Send original files");
-pub const SEND_AS_PICTURES: Text = text!("Send as pictures");
+pub const SEND_AS_PICTURES: Text = text!("Send without location");
 pub const REMOVE_LAST_FILE: Text = text!("Remove last file");
-pub const AS_PICTURES_ABOUT: Text = text!("Photos are made smaller, and sent without their location.");
-pub const AS_FILES_ABOUT: Text = text!("Originals may show where a photo was taken.");
-pub const LOCATION_NOT_REMOVED: Text =
-    text!("Not sent yet: this photo may show where it was taken. Send it anyway, or remove it.");
-pub const KEEPS_LOCATION: Text = text!("Keeps location");
+pub const AS_PICTURES_ABOUT: Text = text!("Photos are made smaller, and locations are removed.");
+pub const AS_FILES_ABOUT: Text = text!("Originals may show where they were taken.");
 pub const FILES_OFF: Text = text!("An administrator has turned files off.");
 pub const FILE_WAITING: Text = text!("Waiting…");
 pub const FILE_REPLICATING: Text = text!("Finishing…");

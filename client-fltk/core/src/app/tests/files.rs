@@ -20,7 +20,7 @@ pub(super) fn photo() -> Prepared {
     let blob = |key| Blob { key, size: 5, ..Blob::default() };
     let file = Attachment { name: "a.jpg".into(), content: blob(1), ..Attachment::default() };
     let picture = Attachment { content: blob(2), preview: Some(blob(3)), width: 4, height: 3, ..file.clone() };
-    Prepared { file, picture: Some(picture) }
+    Prepared { file, cleaned: Some(picture) }
 }
 
 fn photo_is_read() -> Input {
@@ -137,23 +137,21 @@ fn waiting_message_goes_without_a_cancelled_file_but_not_without_an_unreadable_o
 }
 
 #[test]
-fn photo_that_keeps_its_location_is_not_sent_before_the_warning() {
-    let mut window = reading_photo();
-    window.input(Compose::Reply(1)).send("look");
-    window.input(Input::Prepared(PHOTO, Ok(Box::new(Prepared { picture: None, ..photo() }))));
-    assert!(sent(&window).is_empty() && window.written() == Some("look\n"));
-    assert_eq!(*window.chat().composer.mode(), Composing::Reply(1));
-    assert!(window.chat().composer.staged(&window.app.model)[0].detail.contains("Keeps location"));
-}
-
-#[test]
-fn video_is_marked_as_keeping_its_location_from_the_start() {
-    let mut window = Window::opened(1);
-    window.input(Input::Add { source: PHOTO, name: "IMG_0001.MOV".into(), size: 5 });
-    let detail = |window: &Window| window.chat().composer.staged(&window.app.model).remove(0).detail;
-    assert!(detail(&window).contains("Keeps location"));
-    window.input(Input::Prepared(PHOTO, Ok(Box::new(Prepared { picture: None, ..photo() }))));
-    assert!(detail(&window).contains("Keeps location"));
+fn video_is_sent_without_its_position_unless_the_user_asks_for_the_original() {
+    let version = |key| Attachment { name: "a.mov".into(), content: Blob { key, ..Blob::default() }, ..text_file() };
+    for (wants_original, sent_key, unused_key) in [(false, 2, 1), (true, 1, 2)] {
+        let mut window = Window::opened(1);
+        window.input(Input::Add { source: PHOTO, name: "a.mov".into(), size: 5 });
+        window.input(Input::Prepared(PHOTO, Ok(Box::new(Prepared { file: version(1), cleaned: Some(version(2)) }))));
+        assert_matches!(window.chat().composer.picture_choice(&window.app.model), Some((false, _)));
+        assert_eq!(window.chat().composer.staged(&window.app.model)[0].describe, None, "it is no picture");
+        if wants_original {
+            window.input(FileAction::ToggleAsFiles);
+        }
+        let [Command::Write(Write::Send { references, .. })] = window.send("").writes()[..] else { panic!() };
+        assert_eq!((references.files[0].content.key, &*references.files[0].media_type), (sent_key, "video/quicktime"));
+        assert_eq!(released(&window), [unused_key]);
+    }
 }
 
 #[test]

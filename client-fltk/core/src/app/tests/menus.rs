@@ -25,7 +25,7 @@ fn files() -> Vec<Attachment> {
         ..Attachment::default()
     };
     let all =
-        [photo().picture.unwrap(), file("b.mp4", "video/mp4"), file("c.pdf", "application/pdf"), file("d.zip", "")];
+        [photo().cleaned.unwrap(), file("b.mp4", "video/mp4"), file("c.pdf", "application/pdf"), file("d.zip", "")];
     let with_id = |(file, id)| Attachment { content: Blob { file: id, size: 5, ..Blob::default() }, ..file };
     all.into_iter().zip(1..).map(with_id).collect()
 }
