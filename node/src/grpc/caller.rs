@@ -52,11 +52,7 @@ impl Caller {
         match legacy {
             LegacyGrpc::Address => CallOrigin::Address(self.peer.address.ip()),
             LegacyGrpc::Connection => CallOrigin::Connection(Arc::clone(&self.peer.connection), None),
-            LegacyGrpc::Failover => {
-                let address = self.peer.address.ip();
-                let failover_address = address.to_canonical().is_loopback().then_some(address);
-                CallOrigin::Connection(Arc::clone(&self.peer.connection), failover_address)
-            }
+            LegacyGrpc::Failover => CallOrigin::Connection(Arc::clone(&self.peer.connection), self.peer.loopback),
             LegacyGrpc::Off => CallOrigin::Nowhere,
         }
     }

@@ -24,6 +24,7 @@ use super::answers::Flow;
 use crate::connection::bridge::{ConnKey, HandedOver, Origin, Security};
 use crate::connection::replayed::{Replayed, Stream};
 use crate::connection::slot_pool::HeldSlots;
+use crate::os::socket_owner::Endpoints;
 use crate::service::legacy::calls::Connection;
 
 /// Time for a gRPC connection to make its first call, the beginning of HTTP/2 included. A client that needs a
@@ -34,6 +35,8 @@ const GRPC_FIRST_CALL_TIMEOUT: Duration = LOGIN_TIMEOUT;
 #[derive(Debug, Clone)]
 pub(super) struct Peer {
     pub(super) address: SocketAddr,
+    /// Both addresses, if the connection is over loopback.
+    pub(super) loopback: Option<Endpoints>,
     pub(super) secure: Security,
     pub(super) connection: Arc<Connection>,
     pub(super) flow: Arc<Flow>,
@@ -96,9 +99,12 @@ pub(super) async fn accept(
         // The semaphore is never closed.
         let Ok(permit) = permits.clone().acquire_owned().await else { return };
         let Ok(socket) = TcpStream::from_std(socket) else { continue };
+        let is_loopback = peer.ip().to_canonical().is_loopback();
+        let server = if is_loopback { socket.local_addr().ok() } else { None };
+        let loopback = server.map(|server| Endpoints { client: peer, server });
         let connection = Arc::new(Connection::new(numbers.fetch_add(1, Ordering::Relaxed), stopping.clone()));
         let lease = Arc::new(Lease { slots, _permit: permit, called: AtomicBool::new(false) });
-        let peer = Peer { address: peer, secure, connection, flow: Flow::new(clock), refused, lease };
+        let peer = Peer { address: peer, loopback, secure, connection, flow: Flow::new(clock), refused, lease };
         let socket = Replayed::new(socket, read);
         let ready = ready.clone();
         if secure != Security::Tls {

@@ -1,5 +1,5 @@
-//! Operating system integration: the program's name and arguments, signals, systemd, mounts, disk encryption and the
-//! standard streams.
+//! Operating system integration: the program's name and arguments, signals, systemd, mounts, disk encryption, the
+//! owners of sockets and the standard streams.
 
 pub mod arguments;
 pub(crate) mod disk_encryption;
@@ -7,5 +7,6 @@ pub(crate) mod mounts;
 pub(crate) mod progress;
 pub mod service;
 pub mod signals;
+pub(crate) mod socket_owner;
 pub mod systemd;
 pub mod terminal;

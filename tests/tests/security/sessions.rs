@@ -3,15 +3,19 @@
 
 use std::assert_matches;
 use std::net::SocketAddr;
+use std::os::unix::fs::fchown;
 
 use harness::cluster::Cluster;
 use harness::grpc::{self, Legacy, channel, legacy, log_in, run, sign_up};
 use harness::legacy_client::{self, CallError, password};
 use harness::v2_client::{Client, login, signup};
 use harness::{expect_reply, wait_until};
+use hyper_util::rt::TokioIo;
 use proto::legacy::{DeleteUserRequest, GetChatsRequest, SendMessageRequest};
 use proto::v2 as pb;
 use proto::v2::chat_client::ChatClient;
+use tokio::net::TcpSocket;
+use tonic::transport::Endpoint;
 use tonic::{Code, Status};
 use wire::codec::Codec;
 use wire::v2::request::{self, Password};
@@ -128,6 +132,14 @@ fn account_deletion_needs_more_than_address_authentication() {
     cluster.stop();
 }
 
+/// Waits until all nodes know a legacy gRPC login, which is committed only after its reply.
+fn wait_for_same_state(cluster: &Cluster) {
+    wait_until("the login to be known everywhere", || {
+        let applied: Vec<_> = cluster.nodes.iter().map(|node| node.status().map(|status| status.state_hash)).collect();
+        applied.iter().all(|hash| *hash == applied[0] && hash.is_some())
+    });
+}
+
 #[test]
 fn legacy_grpc_login_fails_over_when_its_node_dies() {
     let cluster = Cluster::start(3);
@@ -137,12 +149,7 @@ fn legacy_grpc_login_fails_over_when_its_node_dies() {
         let mut alice = legacy(cluster.nodes[dying].address()).await;
         sign_up(&mut alice, "alice", password("alice")).await;
         log_in(&mut alice, "alice").await;
-        // The login is committed only after the reply.
-        wait_until("the login to be known everywhere", || {
-            let applied: Vec<_> =
-                cluster.nodes.iter().map(|node| node.status().map(|status| status.state_hash)).collect();
-            applied.iter().all(|hash| *hash == applied[0] && hash.is_some())
-        });
+        wait_for_same_state(&cluster);
         assert_eq!(chats(&mut legacy(survivor).await, "alice").await.unwrap_err().code(), Code::Unauthenticated);
         cluster.nodes[dying].kill();
         let mut again = legacy(survivor).await;
@@ -150,6 +157,47 @@ fn legacy_grpc_login_fails_over_when_its_node_dies() {
         // The account cannot be deleted there without the password.
         let reply = again.delete_user(DeleteUserRequest { username: "alice".into() }).await.unwrap().into_inner();
         assert!(!reply.success);
+    });
+    cluster.stop();
+}
+
+/// Connects with a socket that belongs to the local user `uid`, which needs root.
+async fn legacy_as(uid: u32, address: SocketAddr) -> Legacy {
+    let connect = tower::service_fn(move |_| async move {
+        let socket = TcpSocket::new_v4()?;
+        fchown(&socket, Some(uid), None)?;
+        socket.connect(address).await.map(TokioIo::new)
+    });
+    let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
+    Legacy::new(endpoint.connect_with_connector(connect).await.unwrap())
+}
+
+#[test]
+#[ignore = "namespaces"]
+fn legacy_grpc_login_fails_over_only_for_its_local_user() {
+    const OWNER: u32 = 1001;
+    let cluster = Cluster::start(3);
+    let dying = cluster.leader();
+    let survivor = cluster.nodes[(dying + 1) % 3].address();
+    run(async {
+        let mut alice = legacy_as(OWNER, cluster.nodes[dying].address()).await;
+        sign_up(&mut alice, "alice", password("alice")).await;
+        log_in(&mut alice, "alice").await;
+        wait_for_same_state(&cluster);
+        cluster.nodes[dying].kill();
+
+        for uid in [0, OWNER + 1] {
+            let mut other_user = legacy_as(uid, survivor).await;
+            let refused = loop {
+                // The survivors may still be electing a leader.
+                let status = chats(&mut other_user, "alice").await.unwrap_err();
+                if status.code() != Code::Unavailable {
+                    break status;
+                }
+            };
+            assert_eq!(refused.code(), Code::Unauthenticated);
+        }
+        assert_eq!(chats(&mut legacy_as(OWNER, survivor).await, "alice").await.unwrap(), "");
     });
     cluster.stop();
 }

@@ -5,9 +5,10 @@
 //! address, which is committed and so known to every node. A call may instead carry a device's token ([`bearer`]).
 //!
 //! *Failover.* When a node dies, a legacy client goes to another one on a new connection and does not log in again. On
-//! loopback, a login is therefore committed together with the process that accepted it.
+//! loopback, a login is therefore committed together with the process that accepted it, and with the local user who owns
+//! the client's socket.
 //!
-//! Once that process is gone, a connection from the same address may continue the login on another node. While the
+//! Once that process is gone, a connection of the same local user may continue the login on another node. While the
 //! process lives, no other connection can (`docs/adr/0030-session-revocation.md`). When the client closes its
 //! last connection with the login, another commit ends it.
 //!
@@ -25,7 +26,7 @@ use node_base::task;
 use node_consensus::raft::io::propose::ProposeError;
 use node_consensus::raft::io::read::Freshness;
 use node_storage::query::QueryError;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{OnceCell, mpsc, watch};
 use wire::legacy::text;
 use wire::replication::command::{Outcome, Writer};
 use wire::session::server::Identity;
@@ -33,7 +34,9 @@ use wire::session::server::Identity;
 use super::answer::Answer;
 use super::job;
 use super::login::{Credential, LegacyLogin};
+use super::scope::Scope;
 use crate::connection::bridge::Origin;
+use crate::os::socket_owner::{self, Endpoints};
 use crate::service::auth::bearer::{self, AuthError, Bearer};
 use crate::service::backend::{Backend, Cluster};
 
@@ -71,9 +74,9 @@ const LOGIN_UNKNOWN: &str = "This server does not know your login yet, please tr
 pub(crate) enum CallOrigin {
     /// Logins count for all calls from this address.
     Address(IpAddr),
-    /// Logins count for this connection. With an address, they also count for the next connection from there after this
-    /// node has died.
-    Connection(Arc<Connection>, Option<IpAddr>),
+    /// Logins count for this connection. With the endpoints of one over loopback, they also count for the next connection
+    /// of the same local user after this node has died.
+    Connection(Arc<Connection>, Option<Endpoints>),
     /// Logins do not count; each call needs a token.
     Nowhere,
 }
@@ -85,6 +88,8 @@ pub(crate) struct Connection {
     /// True once this node closes its connections, because it stops.
     stopping: watch::Receiver<bool>,
     logged_in: Mutex<Vec<Login>>,
+    /// The local user at the other end, looked up at the first need; `None` inside if that user is unknown.
+    local_user: OnceCell<Option<Scope>>,
 }
 
 /// Login that counts for a connection.
@@ -103,7 +108,7 @@ type LoginRef = mpsc::Sender<()>;
 impl Connection {
     /// Creates a connection without logins. No other connection may have the same `id`.
     pub(crate) fn new(id: u64, stopping: watch::Receiver<bool>) -> Connection {
-        Connection { id, stopping, logged_in: Mutex::default() }
+        Connection { id, stopping, logged_in: Mutex::default(), local_user: OnceCell::new() }
     }
 
     /// Number of the connection on this node.
@@ -150,15 +155,17 @@ impl Connection {
 #[derive(Clone)]
 pub(super) struct Callers<C> {
     backend: Backend<C>,
-    /// Logins that this process has committed for a failover, by account and address.
+    /// Logins that this process has committed for a failover, by account and local user.
     shared: Arc<Mutex<Shared>>,
+    /// Held while a thread searches for the owner of a socket, so that a flood of connections occupies only one.
+    owner_search: Arc<tokio::sync::Mutex<()>>,
 }
 
-type Shared = HashMap<(u64, IpAddr), mpsc::WeakSender<()>>;
+type Shared = HashMap<(u64, Scope), mpsc::WeakSender<()>>;
 
 impl<C: Cluster> Callers<C> {
     pub(super) fn new(backend: Backend<C>) -> Self {
-        Callers { backend, shared: Arc::default() }
+        Callers { backend, shared: Arc::default(), owner_search: Arc::default() }
     }
 
     /// Returns the login under `name` that counts for a call. An empty `name` accepts any login.
@@ -184,36 +191,53 @@ impl<C: Cluster> Callers<C> {
         }
         match call_origin {
             CallOrigin::Nowhere => Err(AuthError::Unauthenticated(TOKEN_REQUIRED.into())),
-            CallOrigin::Address(address) => self.at(origin, *address, name).await,
-            CallOrigin::Connection(connection, failover_address) => match (connection.find(name), failover_address) {
-                (Some(login), _) if is_named(&login.who, name) => {
-                    if failover_address.is_some() && self.backend.clock.monotonic() - login.noted > FAILOVER_BOUND_AGAIN
+            CallOrigin::Address(address) => self.at(origin, Scope::of_address(*address), name).await,
+            CallOrigin::Connection(connection, loopback) => match connection.find(name) {
+                Some(login) if is_named(&login.who, name) => {
+                    if self.backend.clock.monotonic() - login.noted > FAILOVER_BOUND_AGAIN
+                        && let Some(local_user) = self.local_user(connection, *loopback).await
                     {
-                        self.note(connection, *failover_address, login.who.clone());
+                        self.note(connection, Some(local_user), login.who.clone());
                     }
                     Ok(login.who)
                 }
-                (None, Some(address)) if !name.is_empty() => {
-                    let who = self.resume_after_failover(origin, *address, name).await?;
-                    self.note(connection, *failover_address, who.clone());
+                Some(_) => Err(AuthError::Denied(text::NOT_ONESELF.into())),
+                None if name.is_empty() => Err(log_in()),
+                None => {
+                    let local_user = self.local_user(connection, *loopback).await.ok_or_else(log_in)?;
+                    let who = self.resume_after_failover(origin, local_user, name).await?;
+                    self.note(connection, Some(local_user), who.clone());
                     Ok(who)
                 }
-                (Some(_), _) => Err(AuthError::Denied(text::NOT_ONESELF.into())),
-                (None, _) => Err(log_in()),
             },
         }
     }
 
+    /// The local user who owns the other end of a connection. Without one, its logins do not fail over.
+    async fn local_user(&self, connection: &Connection, loopback: Option<Endpoints>) -> Option<Scope> {
+        let endpoints = loopback?;
+        let search = || async move {
+            let turn = self.owner_search.clone().lock_owned().await;
+            let found = tokio::task::spawn_blocking(move || {
+                let _turn = turn;
+                socket_owner::owner_of_client(endpoints)
+            });
+            let owner = found.await.ok()??;
+            Some(Scope::of_local_user(&owner))
+        };
+        *connection.local_user.get_or_init(search).await
+    }
+
     /// Returns the login under `name` that was committed for an address.
-    async fn at(&self, origin: Origin, address: IpAddr, name: &str) -> Result<LegacyLogin, AuthError> {
-        if let Some(known) = self.bound(origin, address, name, true).await?
+    async fn at(&self, origin: Origin, scope: Scope, name: &str) -> Result<LegacyLogin, AuthError> {
+        if let Some(known) = self.bound(origin, scope, name, true).await?
             && is_named(&known.who, name)
         {
             return Ok(known.who);
         }
         // Another node may have accepted the login a moment ago.
         let stale = self.backend.cluster.barrier().await == Freshness::Stale;
-        match self.bound(origin, address, name, true).await? {
+        match self.bound(origin, scope, name, true).await? {
             Some(known) if is_named(&known.who, name) => Ok(known.who),
             _ if stale => Err(AuthError::NotNow(LOGIN_UNKNOWN.into())),
             Some(known) => named(known.who, name),
@@ -221,19 +245,14 @@ impl<C: Cluster> Callers<C> {
         }
     }
 
-    /// Returns the login under `name` from an address, accepted by a process that has died since. The death may not be
+    /// Returns the login under `name` of a local user, accepted by a process that has died since. The death may not be
     /// known here yet, so this waits up to [`FAILOVER_TIMEOUT`].
-    async fn resume_after_failover(
-        &self,
-        origin: Origin,
-        address: IpAddr,
-        name: &str,
-    ) -> Result<LegacyLogin, AuthError> {
+    async fn resume_after_failover(&self, origin: Origin, scope: Scope, name: &str) -> Result<LegacyLogin, AuthError> {
         let clock = self.backend.clock;
         let began = clock.monotonic();
         let mut stale = None;
         loop {
-            match self.bound(origin, address, name, false).await? {
+            match self.bound(origin, scope, name, false).await? {
                 Some(known) if !self.backend.cluster.may_be_alive(known.by) => return Ok(known.who),
                 Some(_) if clock.monotonic() - began < FAILOVER_TIMEOUT => {
                     tokio::time::sleep(FAILOVER_POLL_INTERVAL).await
@@ -245,18 +264,18 @@ impl<C: Cluster> Callers<C> {
         }
     }
 
-    /// Reads the login under `name` that was committed for an address. With `anybody`, another login will do if there
+    /// Reads the login under `name` that was committed for a scope. With `anybody`, another login will do if there
     /// is none of this name.
     async fn bound(
         &self,
         origin: Origin,
-        address: IpAddr,
+        scope: Scope,
         name: &str,
         anybody: bool,
     ) -> Result<Option<Bound>, QueryError> {
         let name = name.to_owned();
         let now = self.backend.cluster.now_ms();
-        let octets = octets(address);
+        let Scope(octets) = scope;
         let device_name = job::device_name(origin);
         let look = self.backend.queries.run(move |reader| {
             let found = match reader.user_named(&name)? {
@@ -279,19 +298,20 @@ impl<C: Cluster> Callers<C> {
     pub(super) async fn enter(&self, call_origin: &CallOrigin, who: LegacyLogin) -> Result<(), AuthError> {
         match call_origin {
             CallOrigin::Nowhere => Ok(()),
-            CallOrigin::Connection(connection, failover_address) => {
-                self.note(connection, *failover_address, who);
+            CallOrigin::Connection(connection, loopback) => {
+                let local_user = self.local_user(connection, *loopback).await;
+                self.note(connection, local_user, who);
                 Ok(())
             }
             CallOrigin::Address(address) => {
                 let user = who.id;
                 let now = self.backend.cluster.now_ms();
-                let octets = octets(*address);
-                let until = self.backend.queries.run(move |reader| reader.bound_until(user, &octets)).await?;
+                let scope = Scope::of_address(*address);
+                let until = self.backend.queries.run(move |reader| reader.bound_until(user, &scope.0)).await?;
                 if until.is_some_and(|until| until > now.saturating_add(millis(ADDRESS_BOUND_AGAIN))) {
                     return Ok(());
                 }
-                match Answer::of_write(&bind(&self.backend, &who, *address, ADDRESS_BOUND_FOR).await) {
+                match Answer::of_write(&bind(&self.backend, &who, scope, ADDRESS_BOUND_FOR).await) {
                     Answer::Done => Ok(()),
                     Answer::NotNow(why) => Err(AuthError::NotNow(why)),
                     _ => Err(AuthError::Unauthenticated(text::ACCOUNT_GONE.into())),
@@ -302,59 +322,58 @@ impl<C: Cluster> Callers<C> {
 
     /// Adds a login to a connection. For a failover the login is also committed, in the background, so that the client
     /// need not wait.
-    fn note(&self, connection: &Connection, failover_address: Option<IpAddr>, who: LegacyLogin) {
-        let login_ref = failover_address.map(|address| self.share(connection, &who, address));
+    fn note(&self, connection: &Connection, local_user: Option<Scope>, who: LegacyLogin) {
+        let login_ref = local_user.map(|scope| self.share(connection, &who, scope));
         connection.enter(Login { who, noted: self.backend.clock.monotonic(), _login_ref: login_ref });
     }
 
     /// Commits a login for a failover, and ends it when no connection of this process references it any more.
-    fn share(&self, connection: &Connection, who: &LegacyLogin, address: IpAddr) -> LoginRef {
+    fn share(&self, connection: &Connection, who: &LegacyLogin, scope: Scope) -> LoginRef {
         let callers = self.clone();
         let who = who.clone();
         let stopping = connection.stopping.clone();
         let mut shared = self.shared();
-        let (login_ref, others) = match shared.get(&(who.id, address)).and_then(mpsc::WeakSender::upgrade) {
+        let (login_ref, others) = match shared.get(&(who.id, scope)).and_then(mpsc::WeakSender::upgrade) {
             Some(login_ref) => (login_ref, None),
             None => {
                 let (login_ref, others) = mpsc::channel(1);
-                shared.insert((who.id, address), login_ref.downgrade());
+                shared.insert((who.id, scope), login_ref.downgrade());
                 (login_ref, Some(others))
             }
         };
         task::spawn(async move {
-            if let Err(error) = bind(&callers.backend, &who, address, FAILOVER_BOUND_FOR).await {
+            if let Err(error) = bind(&callers.backend, &who, scope, FAILOVER_BOUND_FOR).await {
                 tracing::debug!(%error, "could not commit a login for failover");
             }
             if let Some(mut others) = others {
                 // Nothing is ever sent, so this waits for the last reference to be dropped.
                 others.recv().await;
-                callers.end(&who, address, &stopping).await;
+                callers.end(&who, scope, &stopping).await;
             }
         });
         login_ref
     }
 
     /// Ends a login that was committed for a failover, unless its connections were closed because this node stops.
-    async fn end(&self, who: &LegacyLogin, address: IpAddr, stopping: &watch::Receiver<bool>) {
+    async fn end(&self, who: &LegacyLogin, scope: Scope, stopping: &watch::Receiver<bool>) {
         let user = who.id;
-        let octets = octets(address);
         let now = self.backend.cluster.now_ms();
         // The leader may have answered before this node has applied the login.
         self.backend.cluster.barrier().await;
-        let by = self.backend.queries.run(move |reader| reader.bound_by(user, &octets, now)).await;
+        let by = self.backend.queries.run(move |reader| reader.bound_by(user, &scope.0, now)).await;
         {
             let mut shared = self.shared();
             // The client may have logged in again meanwhile.
-            if shared.get(&(user, address)).is_some_and(|refs| refs.strong_count() > 0) {
+            if shared.get(&(user, scope)).is_some_and(|refs| refs.strong_count() > 0) {
                 return;
             }
-            shared.remove(&(user, address));
+            shared.remove(&(user, scope));
         }
         // The client may also have gone to another node, which has committed the login for itself.
         let is_ours = matches!(by, Ok(Some(by)) if self.backend.cluster.made(by));
         if is_ours
             && !*stopping.borrow()
-            && let Err(error) = bind(&self.backend, who, address, Duration::ZERO).await
+            && let Err(error) = bind(&self.backend, who, scope, Duration::ZERO).await
         {
             tracing::debug!(%error, "could not end a failover login; it outlives its connection");
         }
@@ -365,7 +384,7 @@ impl<C: Cluster> Callers<C> {
     }
 }
 
-/// Login that was committed for an address.
+/// Login that was committed for a scope.
 struct Bound {
     who: LegacyLogin,
     /// Process that accepted the login.
@@ -375,10 +394,10 @@ struct Bound {
 async fn bind<C: Cluster>(
     backend: &Backend<C>,
     who: &LegacyLogin,
-    address: IpAddr,
+    scope: Scope,
     time: Duration,
 ) -> Result<Outcome, ProposeError> {
-    backend.write(who.auth(), &EncodedOp::new(&BindAddress { address: octets(address), for_ms: millis(time) })).await
+    backend.write(who.auth(), &EncodedOp::new(&BindAddress { address: scope.0, for_ms: millis(time) })).await
 }
 
 fn is_named(who: &LegacyLogin, name: &str) -> bool {
@@ -392,14 +411,6 @@ fn named(who: LegacyLogin, name: &str) -> Result<LegacyLogin, AuthError> {
 
 fn log_in() -> AuthError {
     AuthError::Unauthenticated(text::LOG_IN_FIRST.into())
-}
-
-/// Encodes an address for commands, in IPv6 form (IPv4 is mapped).
-pub(super) fn octets(address: IpAddr) -> [u8; 16] {
-    match address.to_canonical() {
-        IpAddr::V4(address) => address.to_ipv6_mapped().octets(),
-        IpAddr::V6(address) => address.octets(),
-    }
 }
 
 fn millis(time: Duration) -> u64 {

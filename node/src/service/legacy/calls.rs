@@ -22,11 +22,12 @@ use super::budget::Form;
 pub(crate) use super::callers::{CallOrigin, Connection};
 use node_consensus::raft::io::read::Freshness;
 
-use super::callers::{Callers, octets};
+use super::callers::Callers;
 use super::dispatch::{self, LegacyPlan};
 use super::job::{self, LegacyDone, LegacyJob, LegacyUpdate};
 use super::login::LegacyLogin;
 use super::pages::{Deletion, Pages};
+use super::scope::Scope;
 use crate::connection::bridge::Origin;
 use crate::service::auth::bearer::{AuthError, Bearer};
 use crate::service::backend::{Backend, Cluster};
@@ -199,14 +200,14 @@ fn lock(pages: &Mutex<Pages>) -> MutexGuard<'_, Pages> {
 /// Origin of a client, as part of the key for the lists that it was sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 enum ClientKey {
-    Address([u8; 16]),
+    Address(Scope),
     Connection(u64),
     Nowhere,
 }
 
 fn client_key(call_origin: &CallOrigin) -> ClientKey {
     match call_origin {
-        CallOrigin::Address(address) => ClientKey::Address(octets(*address)),
+        CallOrigin::Address(address) => ClientKey::Address(Scope::of_address(*address)),
         CallOrigin::Connection(connection, _) => ClientKey::Connection(connection.id()),
         CallOrigin::Nowhere => ClientKey::Nowhere,
     }

@@ -31,6 +31,7 @@ mod pages;
 mod positions;
 pub(crate) mod reply;
 pub(crate) mod row;
+mod scope;
 pub(super) mod session;
 pub(crate) mod timestamp;
 
