@@ -95,7 +95,7 @@ messages! {
         participants: List<'a, Participant>,
         /// Id of the sending user. The node sets it.
         sender: u64,
-        /// Id of the sending device. The node sets it.
+        /// Alias of the sending device, which differs from its id. The node sets it.
         device: u64,
     }
 
@@ -104,7 +104,7 @@ messages! {
     Participant as OwnedParticipant {
         /// Id of the user.
         user: u64,
-        /// Id of the device.
+        /// Alias of the device.
         device: u64,
     }
 

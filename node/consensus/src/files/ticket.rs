@@ -7,13 +7,18 @@
 //! Behind a load balancer, any node may receive the request. Each process signs tickets with its own key, and the other
 //! nodes ask it for the public key. Unlike a shared key, this key is never written to disk. Expiry is measured by the
 //! issuer's uptime, so the nodes' clocks need not agree.
+//!
+//! People pass the URL of a file on, and a device's id is a secret that outlasts the ticket. So the id is masked with a
+//! digest of the issuer's public key, which only nodes learn.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use data_encoding::BASE64URL_NOPAD;
 use node_base::env::Clock;
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair as _, UnparsedPublicKey};
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 use wire::replication::rpc::TicketKey;
 
 /// How long after it was issued a ticket can be used to begin a transfer.
@@ -45,9 +50,19 @@ impl Grant {
 pub(super) struct Claims {
     /// Id of the node that signed the ticket.
     pub(super) issuer: u64,
-    grant: Grant,
+    /// Number of the ticket in the issuing process, so that no two have the same mask.
+    serial: u64,
+    /// The grant after [`toggle_mask`].
+    masked: Grant,
     /// The ticket expires when the process that issued it has been running for this many seconds.
     expires_s: u64,
+}
+
+/// Hides the device's id in a grant, or restores it.
+fn toggle_mask(grant: Grant, key: TicketKey, serial: u64) -> Grant {
+    let digest = Sha256::new().chain_update(key.public).chain_update(serial.to_be_bytes()).finalize();
+    let mask = u64::from_be_bytes(digest[..8].try_into().expect("eight bytes"));
+    Grant { device: grant.device ^ mask, ..grant }
 }
 
 /// A ticket that was parsed, but whose signature has not been verified yet.
@@ -67,7 +82,8 @@ impl Ticket {
     pub(super) fn verify(&self, key: TicketKey, age: Duration) -> Option<Grant> {
         let (content, signature) = self.bytes.split_last_chunk::<SIGNATURE_BYTES>()?;
         UnparsedPublicKey::new(&ED25519, key.public).verify(content, signature).ok()?;
-        (key.uptime_s.saturating_add(age.as_secs()) < self.claims.expires_s).then_some(self.claims.grant)
+        let is_current = key.uptime_s.saturating_add(age.as_secs()) < self.claims.expires_s;
+        is_current.then(|| toggle_mask(self.claims.masked, key, self.claims.serial))
     }
 }
 
@@ -78,12 +94,13 @@ pub struct Tickets {
     clock: Clock,
     started: Instant,
     key: Ed25519KeyPair,
+    next_serial: AtomicU64,
 }
 
 impl Tickets {
     pub(super) fn new(node: u64, clock: Clock, seed: [u8; 32]) -> Tickets {
         let key = Ed25519KeyPair::from_seed_unchecked(&seed).expect("any 32 bytes are a seed");
-        Tickets { node, clock, started: clock.monotonic(), key }
+        Tickets { node, clock, started: clock.monotonic(), key, next_serial: AtomicU64::new(0) }
     }
 
     /// Issues a ticket for `grant`, and returns the path and query of the transfer's URL. The result is a credential,
@@ -98,7 +115,10 @@ impl Tickets {
     }
 
     fn issue(&self, grant: Grant) -> String {
-        let claims = Claims { issuer: self.node, grant, expires_s: self.key().uptime_s + TICKET_LIFETIME.as_secs() };
+        let key = self.key();
+        let serial = self.next_serial.fetch_add(1, Ordering::Relaxed);
+        let masked = toggle_mask(grant, key, serial);
+        let claims = Claims { issuer: self.node, serial, masked, expires_s: key.uptime_s + TICKET_LIFETIME.as_secs() };
         let mut ticket = postcard::to_vec(&claims).expect("numbers always encode");
         ticket.extend_from_slice(self.key.sign(&ticket).as_ref());
         BASE64URL_NOPAD.encode(&ticket)
@@ -114,6 +134,16 @@ impl Tickets {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn ticket_does_not_show_the_device_id() {
+        let grant = Grant { device: 0x12_3456_789a_bcde, file: 9, is_upload: false };
+        let tickets = Tickets::new(1, Clock::manual(0), [1; 32]);
+        let ticket = Ticket::parse(&tickets.issue(grant)).unwrap();
+        let id = postcard::to_vec(&grant.device).unwrap();
+        assert!(!ticket.bytes.windows(id.len()).any(|bytes| bytes == id));
+        assert_eq!(ticket.verify(tickets.key(), Duration::ZERO), Some(grant));
+    }
 
     #[test]
     fn ticket_is_valid_unchanged_for_an_hour_under_the_key_of_its_process() {

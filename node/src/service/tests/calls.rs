@@ -160,6 +160,32 @@ async fn reply_excludes_participants_who_are_removed_blocked_or_logged_out() {
 }
 
 #[tokio::test]
+async fn signal_tells_devices_apart_without_showing_their_ids() {
+    let (mut node, [ann, bob]) = callers(["ann", "bob"]).await;
+    let conversation = direct(&mut node, ann, bob).await;
+    let phone = another_device(&mut node, ann).await;
+    let mut aliases = Vec::new();
+    for session in [ann, ann, phone] {
+        signal(&mut node, session, conversation, Ring, json!({})).await;
+        aliases.push(int(&received(&mut node, bob)[0]["device"]));
+    }
+    assert!(aliases[0] == aliases[1] && aliases[0] != aliases[2], "{aliases:?}");
+
+    let devices = node.get(ann, "devices", json!({})).await;
+    let ids: Vec<u64> = list(&devices["devices"]).iter().map(|listed| int(&listed["device"])).collect();
+    assert!(ids.len() >= 2 && ids.iter().all(|id| !aliases.contains(id)), "{ids:?} {aliases:?}");
+
+    // Nor can Bob test a guess at an id, and a node without a majority still knows of a logout.
+    let listing = |device: u64| json!({"participants": [{"user": ann.id, "device": device}]});
+    let reply = signal(&mut node, bob, conversation, Present, listing(ids[0])).await;
+    assert_eq!(reply["signalled"]["excluded"], json!([ann.id]));
+    node.get(phone, "logout", json!({})).await;
+    node.server.set_freshness(Freshness::Stale);
+    let reply = signal(&mut node, bob, conversation, Present, listing(aliases[2])).await;
+    assert_eq!(reply["signalled"]["excluded"], json!([ann.id]));
+}
+
+#[tokio::test]
 async fn unknown_device_is_excluded_unless_the_node_is_stale() {
     let (mut node, [ann, bob]) = callers(["ann", "bob"]).await;
     let conversation = direct(&mut node, ann, bob).await;

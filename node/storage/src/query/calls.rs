@@ -3,13 +3,31 @@
 use chat_state::features::blocks::{self, Contact, Decision};
 use chat_state::room::RoomState;
 use chat_state::state::Lookup as _;
+use sha2::{Digest, Sha256};
 use wire::replication::command::{AdminRefusal, Refusal, RoomRefusal};
 use wire::v2::admin::{Setting, allows_calls};
 use wire::v2::room::Role;
 
+use super::devices::DeviceInfo;
 use super::rooms::Joined;
 use super::{QueryError, StateReader};
 use crate::tables::rooms;
+
+/// Id and alias of the device of a login without a majority, which has none.
+const NO_DEVICE: u64 = 0;
+
+/// The number by which other people in a call know a device. Its id is a secret, because it gets a login past the pause
+/// after wrong directory passwords (docs/adr/0070).
+///
+/// An alias only has to tell one user's few dozen devices apart, so it keeps 24 bits of a digest. A longer one would give
+/// the id away to somebody who hashes all 2^53 of them. This one leaves 2^29 candidates.
+pub fn device_alias(device: u64) -> u64 {
+    if device == NO_DEVICE {
+        return NO_DEVICE;
+    }
+    let digest = Sha256::new().chain_update(b"samira device alias").chain_update(device.to_be_bytes()).finalize();
+    1 + u64::from(u32::from_be_bytes([0, digest[0], digest[1], digest[2]]))
+}
 
 /// The conversation in which a user may call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,10 +76,14 @@ impl StateReader {
         Ok(refusal.map_or(Ok(scope), |refusal| Err(CallRefusal::AsMessage(refusal))))
     }
 
-    /// Whether a device in a call is logged out. The rows of old devices are deleted, so that includes an unknown one, unless
-    /// this node is `stale` and may lack it. Device 0 stands for a login without a majority, which has no device.
-    pub fn is_logged_out(&self, device: u64, stale: bool) -> Result<bool, QueryError> {
-        Ok(self.device(device)?.map_or(device != 0 && !stale, |known| known.revoked))
+    /// Whether the device of `user` with this [alias](device_alias) is logged out. The rows of old devices are deleted, so
+    /// that includes an unknown one, unless this node is `stale` and may lack it.
+    pub fn is_logged_out(&self, user: u64, alias: u64, stale: bool) -> Result<bool, QueryError> {
+        let has_alias = |known: &DeviceInfo| device_alias(known.device) == alias;
+        if alias == NO_DEVICE || self.devices(user)?.iter().any(has_alias) {
+            return Ok(false);
+        }
+        Ok(!stale || self.revoked_devices(user)?.iter().any(has_alias))
     }
 
     /// Whether `user` must have no connection with `other` in the call of a conversation.

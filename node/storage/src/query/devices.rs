@@ -43,6 +43,12 @@ impl StateReader {
         )?)
     }
 
+    /// The devices of a user that are logged out and still remembered.
+    pub fn revoked_devices(&self, user: u64) -> Result<Vec<DeviceInfo>, QueryError> {
+        let query = format!("SELECT {COLUMNS} FROM devices WHERE user = ?1 AND revoked_ms IS NOT NULL");
+        Ok(self.find_all(&query, [sql(user)], device_at)?)
+    }
+
     /// Whether a device is a [board](chat_state::features::admin::boards), logged out or not.
     pub fn is_board(&self, device: u64) -> Result<bool, QueryError> {
         Ok(device_rows::device(&self.connection, device)?.is_some_and(|known| known.board))

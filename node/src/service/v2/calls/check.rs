@@ -1,7 +1,7 @@
 //! The checks that a signal passes before it is delivered.
 
 use node_consensus::raft::io::read::Freshness;
-use node_storage::query::calls::{CallRefusal, CallScope};
+use node_storage::query::calls::{CallRefusal, CallScope, device_alias};
 use node_storage::query::{QueryError, StateReader};
 use wire::limits::{CALL_PARTICIPANTS_MAX, SIGNAL_DATA_BYTES_MAX};
 use wire::replication::command::{AdminRefusal, Refusal};
@@ -105,14 +105,14 @@ fn decide(
 
     let mut excluded = Vec::new();
     for participant in std::mem::take(&mut signal.participants) {
-        if reader.is_logged_out(participant.device, stale)?
+        if reader.is_logged_out(participant.user, participant.device, stale)?
             || reader.is_excluded_from_call(who.user, signal.conversation, participant.user)?
         {
             excluded.push(participant.user);
         }
     }
     signal.sender = who.user;
-    signal.device = who.device;
+    signal.device = device_alias(who.device);
     Ok(Ok(Authorized { signal, excluded }))
 }
 
