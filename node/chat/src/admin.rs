@@ -1,6 +1,6 @@
 //! The rows of administration (docs/adr/0049). They enter the state hash, so their fields never change after a release.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::room::Act;
 
@@ -85,7 +85,7 @@ pub enum InvitationFilter<'a> {
 }
 
 /// A copy of what a user has reported: a message, a room or a person.
-#[derive(Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
     /// Time of the report in milliseconds since 1970.
     pub time_ms: u64,
@@ -134,7 +134,7 @@ impl std::fmt::Debug for Report {
 
 /// The parts of a report's copy that were added in release 0.2.0. They are a row of their own, because the fields of
 /// [`Report`] cannot change. A report from before that release has the default.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportContext {
     /// Whether the sender has forwarded the message, so that somebody else may have written it.
     pub forwarded: bool,
@@ -263,4 +263,8 @@ pub enum ImportKey {
     AppendedAfter(u64),
     /// Number of the last message of that range.
     AppendedUpto(u64),
+    /// 1 while this account waits for the picture that its import lacked.
+    LacksPicture(u64),
+    /// 1 once an import has added the reaction with this key.
+    Reaction { conversation: u64, key: u64 },
 }

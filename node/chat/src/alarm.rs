@@ -127,7 +127,7 @@ impl Alarm {
 }
 
 /// A person's line in a roll call.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attendance {
     /// The person's answer, if there is one.
     pub answer: Option<AlarmAnswer>,

@@ -99,6 +99,8 @@ pub enum EffectKind {
         conversation: u64,
         /// The room as it is afterwards.
         room: Arc<Room>,
+        /// Users who have blocked one of the room's authors, and may therefore see it differently.
+        blockers: Vec<u64>,
     },
     /// The floor of a room has risen for all members.
     RoomFloor {
@@ -165,6 +167,7 @@ pub enum Revision {
     Edit { sender: u64, text: String, mentions: Vec<u64>, added: Vec<u64>, time_ms: u64 },
     Reaction { user: u64, emoji: String, on: bool, count: u64 },
     Annotation { pinned: bool, replies: u64 },
+    Files,
 }
 
 /// Leaves out the text, which must not be logged.
@@ -309,6 +312,9 @@ impl Effects {
             Change::MessageAnnotated { conversation, number, pinned, replies, .. } => {
                 self.revised(state, conversation, number, Revision::Annotation { pinned, replies })?
             }
+            Change::FilesAttached { conversation, number, .. } => {
+                self.revised(state, conversation, number, Revision::Files)?
+            }
             Change::NoticeAdded { room: conversation, number, time_ms, notice, text, .. } => {
                 let text = text.into();
                 let notice = Some(notice);
@@ -316,7 +322,12 @@ impl Effects {
                 (self.members(state, conversation)?, EffectKind::Message(Arc::new(message)))
             }
             Change::RoomSet { id: conversation, room, touched: Some(_) } => {
-                (self.members(state, conversation)?, EffectKind::Room { conversation, room: Arc::new(room.clone()) })
+                let mut blockers = Vec::new();
+                for author in room.authors.users() {
+                    blockers.extend(state.blockers(author)?);
+                }
+                let room = Arc::new(room.clone());
+                (self.members(state, conversation)?, EffectKind::Room { conversation, room, blockers })
             }
             Change::RoomFloorRaised { room: conversation, .. } => {
                 (self.members(state, conversation)?, EffectKind::RoomFloor { conversation })
@@ -342,6 +353,7 @@ impl Effects {
             }
             Change::NicknameSet { id: user, .. }
             | Change::ProfileSet { id: user, .. }
+            | Change::NamesErased { id: user, .. }
             | Change::UserDeleted { id: user, .. } => {
                 let Some(person) = state.person(user)? else { return Ok(()) };
                 let (contacts, _) = self.filter_present(&state.contacts(user)?);
@@ -370,6 +382,7 @@ impl Effects {
             | Change::InvitationsDropped(_)
             | Change::ReportAdded(_)
             | Change::ReportContextAdded(_)
+            | Change::ReportPictureSet { .. }
             | Change::RoomAttributed { .. }
             | Change::ReportDropped(_)
             | Change::Audited(_)
@@ -384,6 +397,7 @@ impl Effects {
             | Change::PushExpired(_)
             | Change::PictureSet { .. }
             | Change::UserRenamed { .. }
+            | Change::LegacyIdSet { .. }
             | Change::OrganisationNamed(_)
             | Change::MeetingUrlSet(_)
             | Change::InvitationUsed { .. }

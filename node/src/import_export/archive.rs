@@ -18,6 +18,14 @@ const EXPANSION_MAX: u64 = 100;
 /// Unpacked size in bytes that is allowed for any zip archive, even if that exceeds [`EXPANSION_MAX`].
 const EXPANDED_BYTES_MIN: u64 = 4 << 20;
 
+/// Bytes of memory that the content of any export may take, and how many more for each byte of JSON in a directory. A zip
+/// archive gets [`EXPANSION_MAX`] for each of its bytes instead. Real exports need less than their JSON has.
+const MEMORY_BYTES_MIN: u64 = 128 << 20;
+const MEMORY_PER_JSON_BYTE: u64 = 8;
+
+/// Longest path in a zip archive, in bytes. The report repeats it for each entry that it lists.
+const PATH_BYTES_MAX: usize = 1024;
+
 enum Entry {
     /// A file in the zip archive, with its index there.
     Zipped(usize),
@@ -35,6 +43,8 @@ pub(super) struct Archive {
     pub(super) main: String,
     /// Paths of the files that are outside the folder of the main file, and are therefore not imported.
     pub(super) outside: Vec<String>,
+    /// Bytes of memory above which the content is too large for an export of this size.
+    pub(super) memory_bytes_max: u64,
 }
 
 impl Archive {
@@ -58,11 +68,17 @@ impl Archive {
         // macOS adds these metadata files to directories and to zip archives.
         entries.retain(|name, _| !name.split('/').any(|part| part.starts_with("._") || part == ".DS_Store"));
 
+        let memory_bytes = match zip {
+            Some(_) => path.metadata()?.len().saturating_mul(EXPANSION_MAX),
+            None => unpacked_json_bytes(&entries).saturating_mul(MEMORY_PER_JSON_BYTE),
+        };
+        let memory_bytes_max = memory_bytes.saturating_add(MEMORY_BYTES_MIN);
+
         let main_path = find_main(&entries, mains)?;
         let (folder, main) = main_path.split_at(main_path.rfind('/').map_or(0, |slash| slash + 1));
         let outside = entries.keys().filter(|name| !name.starts_with(folder)).cloned().collect();
         let inside = entries.into_iter().filter_map(|(name, entry)| Some((name.strip_prefix(folder)?.into(), entry)));
-        Ok(Archive { zip, entries: inside.collect(), main: main.to_owned(), outside })
+        Ok(Archive { zip, entries: inside.collect(), main: main.to_owned(), outside, memory_bytes_max })
     }
 
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {
@@ -85,6 +101,17 @@ impl Archive {
             }
         }
     }
+}
+
+/// Total size of the JSON files among `entries` that are not in a zip archive.
+fn unpacked_json_bytes(entries: &BTreeMap<String, Entry>) -> u64 {
+    let json = entries.iter().filter(|(name, _)| name.ends_with(".json") || name.ends_with(".jsonl"));
+    let metadata = json.filter_map(|(_, entry)| match entry {
+        Entry::Named(path) => path.metadata().ok(),
+        Entry::Unpacked { root, relative } => root.join(relative).symlink_metadata().ok(),
+        Entry::Zipped(_) => None,
+    });
+    metadata.map(|found| found.len()).fold(0, u64::saturating_add)
 }
 
 /// Returns the path of the least deeply nested file that one of `mains` matches. See [`Archive::open`].
@@ -156,6 +183,9 @@ fn list_zip(path: &Path, entries: &mut BTreeMap<String, Entry>) -> Result<ZipArc
         // Names are read as UTF-8, because exports use it without setting the zip flag for it. Archives made with
         // PowerShell have backslashes in their paths.
         let name = String::from_utf8_lossy(entry.name_raw()).replace('\\', "/");
+        if name.len() > PATH_BYTES_MAX {
+            return Err(ArchiveError::PathTooLong { bytes_max: PATH_BYTES_MAX }.into());
+        }
         if name.starts_with('/') || name.split('/').any(|part| part == "..") || entry.is_symlink() {
             return Err(Malformed::at(name, ArchiveError::PathEscapes));
         }

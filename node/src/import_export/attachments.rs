@@ -37,17 +37,26 @@ impl Source {
     }
 }
 
+/// A file that is not empty, as an attachment without a name, with the SHA-256 of each of its blobs.
+#[derive(Clone)]
+struct Measured {
+    file: Attachment,
+    hashes: Vec<[u8; 32]>,
+}
+
 pub(super) struct Attachments {
     archive: Archive,
     /// The source of each attached file and preview, by the SHA-256 of its bytes.
     sources: BTreeMap<[u8; 32], Source>,
+    /// What the first pass has found in each source, by its name. Any number of messages may refer to one large file.
+    measured: BTreeMap<String, Option<Measured>>,
     /// Names of the files of the archive that have been read.
     pub(super) used: BTreeSet<String>,
 }
 
 impl Attachments {
     pub(super) fn new(archive: Archive) -> Attachments {
-        Attachments { archive, sources: BTreeMap::new(), used: BTreeSet::new() }
+        Attachments { archive, sources: BTreeMap::new(), measured: BTreeMap::new(), used: BTreeSet::new() }
     }
 
     /// Reads a file and describes it as an attachment. Appends the file's SHA-256 to `hashes`, followed by the SHA-256
@@ -62,10 +71,25 @@ impl Attachments {
         if let Source::Entry(name) = &source {
             self.used.insert(name.clone());
         }
+        let source_name = source.name();
+        if !self.measured.contains_key(&source_name) {
+            let measured = self.measure(source)?;
+            self.measured.insert(source_name.clone(), measured);
+        }
+        let Some(Measured { mut file, hashes: of_file }) = self.measured[&source_name].clone() else { return Ok(None) };
+        name.clone_into(&mut file.name);
+        if file.preview.is_none() {
+            media_type.clone_into(&mut file.media_type);
+        }
+        hashes.extend(of_file);
+        Ok(Some(file))
+    }
+
+    fn measure(&mut self, source: Source) -> io::Result<Option<Measured>> {
         let (sha256, size @ 1..) = hash(BufReader::new(self.open(&source)?))? else { return Ok(None) };
         let mut file = Attachment {
-            name: name.to_owned(),
-            media_type: media_type.to_owned(),
+            name: String::new(),
+            media_type: String::new(),
             content: Blob { file: 0, size },
             preview: None,
             width: 0,
@@ -73,7 +97,7 @@ impl Attachments {
             description: String::new(),
             playback: None,
         };
-        hashes.push(sha256);
+        let mut hashes = vec![sha256];
         if size <= PICTURE_BYTES_MAX
             && let Some(preview) = self.preview(&source)
         {
@@ -86,7 +110,7 @@ impl Attachments {
             self.sources.insert(sha256, Source::Preview(source.clone().into()));
         }
         self.sources.insert(sha256, source);
-        Ok(Some(file))
+        Ok(Some(Measured { file, hashes }))
     }
 
     fn open(&mut self, source: &Source) -> io::Result<Box<dyn Read + '_>> {
@@ -129,6 +153,14 @@ impl FileSource for Attachments {
         let source = self.sources.get(sha256)?.clone();
         Some((source.name(), self.open(&source)))
     }
+}
+
+/// Pairs each of the `files` of an item with its part of the item's `hashes`: that of its content, and of its preview.
+pub(super) fn with_hashes<'a>(
+    files: impl IntoIterator<Item = &'a Attachment>,
+    mut hashes: &'a [[u8; 32]],
+) -> impl Iterator<Item = (&'a Attachment, &'a [[u8; 32]])> {
+    files.into_iter().map_while(move |file| Some((file, hashes.split_off(..file.blobs().count())?)))
 }
 
 /// Reads `input` to its end, and returns the SHA-256 and the number of the bytes.

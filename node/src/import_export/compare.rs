@@ -26,6 +26,22 @@ pub(super) fn user_id(
     }
 }
 
+/// Id of the room or direct conversation that stands for the conversation `number` of a dataset with keys, if there is one.
+pub(super) fn conversation_id(data: &Dataset, number: u64, state: &StateReader) -> Result<Option<u64>, QueryError> {
+    match data.conversation(number) {
+        Some(&Conversation::Direct { people: [one, other], .. }) => {
+            match (user_id(data, one, state, None)?, user_id(data, other, state, None)?) {
+                (Some(one), Some(other)) => state.direct(one, other),
+                _ => Ok(None),
+            }
+        }
+        Some(Conversation::Room(_)) => {
+            data.room_keys.get(&number).map_or(Ok(None), |&key| state.imported(ImportKey::Room(key)))
+        }
+        None => Ok(None),
+    }
+}
+
 /// Moves the people, conversations and messages that already exist from `report.counts` to `report.already_imported`. Also
 /// reports who has more access on this cluster than in the export.
 pub(super) fn subtract_known(data: &Dataset, state: &StateReader, report: &mut Imported) -> Result<(), QueryError> {
@@ -278,7 +294,7 @@ mod tests {
             site.machine.apply(as_operator(EncodedOp::new(&op)));
         }
         let report = site.import(&["ann", "bob", "cy"], &posts, usize::MAX);
-        assert_eq!(Vec::from_iter(report.changes.0.into_values()), [["cy"], ["dee in lab"]]);
+        assert_eq!(Vec::from_iter(report.changes.places.into_values()), [["deleted-3"], ["dee in lab"]]);
         let (texts, read) = site.room();
         assert_eq!(texts, ["here >0", "new >0"]);
         assert_eq!((report.counts.messages, read[1], site.state.admins().unwrap()), (1, 0, vec![1, 4]));

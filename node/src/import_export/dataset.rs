@@ -1,4 +1,4 @@
-//! The content of an import file in memory, independent of the file's format. Each message needs its text and about 60
+//! The content of an import file in memory, independent of the file's format. Each message needs its text and about 100
 //! more bytes.
 //!
 //! People and conversations are identified by their position in the dataset, counted from 1, which is called their
@@ -26,6 +26,12 @@ use crate::slack::markup::replace_mentions;
 /// How far in the future a message's time may be, to allow for a wrong clock in the source. A later message gets the
 /// time of the import, because it would otherwise delay the deletion of expired messages.
 const CLOCK_AHEAD_MS_MAX: u64 = 24 * 60 * 60 * 1000;
+
+/// Bytes of memory that an import needs for a person, a conversation, and an item of the timeline besides its encoding.
+/// They include the keys, the indexes of the readers, and the items of the plan.
+const PERSON_MEMORY_BYTES: usize = 2048;
+const CONVERSATION_MEMORY_BYTES: usize = 1024;
+const ITEM_MEMORY_BYTES: usize = 128;
 
 pub(super) enum Conversation {
     Room(RoomLine),
@@ -70,13 +76,16 @@ pub(super) struct Dataset {
     /// export's JSON, and not on whether the picture could be read.
     pub(super) profiles: BTreeMap<u64, Profile>,
     pub(super) skipped: Skipped,
-    /// The import items for webhooks, messages and reactions, in order. They are stored encoded with postcard, because
+    /// The items for messages and all else that needs no members, in order. They are stored encoded with postcard, because
     /// a decoded item is larger than most message texts.
     timeline: Vec<Box<[u8]>>,
+    timeline_memory_bytes: usize,
     /// Number of messages in the timeline that have a sender, which excludes notices and deleted messages.
     written: u64,
     kept: Kept,
     pub(super) members: Vec<Member>,
+    /// The items for alarms, which follow all members and settings.
+    pub(super) alarms: Vec<Item<'static>>,
     /// Pairs of numbers: a person, and the person whom they have blocked.
     pub(super) blocks: Vec<(u64, u64)>,
     pub(super) policy: BTreeMap<Setting, u64>,
@@ -120,6 +129,14 @@ impl Dataset {
             direct_conversations: self.directs.len() as u64,
             messages: self.written,
         }
+    }
+
+    /// An estimate of the memory that importing this dataset takes.
+    pub(super) fn memory_bytes(&self) -> u64 {
+        let people = self.people.len() * PERSON_MEMORY_BYTES;
+        let conversations = self.conversations.len() * CONVERSATION_MEMORY_BYTES;
+        let members = self.members.capacity() * size_of::<Member>();
+        (people + conversations + members + self.timeline_memory_bytes) as u64 + self.changes.memory_bytes
     }
 
     pub(super) fn kept(&self) -> Kept {
@@ -219,7 +236,9 @@ impl Dataset {
     /// Appends an item to the timeline, and adds its replies, reactions and files to the counts of the report.
     pub(super) fn push(&mut self, item: &Item<'_>) {
         self.kept.add(item);
-        self.timeline.push(encode(item));
+        let bytes = encode(item);
+        self.timeline_memory_bytes += bytes.len() + ITEM_MEMORY_BYTES;
+        self.timeline.push(bytes);
     }
 
     /// The items of the timeline, from the one at `index` on.
@@ -334,7 +353,7 @@ impl Dataset {
 
     /// The places of all reported changes whose description contains `words`.
     pub(super) fn changed(&self, words: &str) -> Vec<&str> {
-        let kinds = self.changes.0.iter().filter(|(kind, _)| kind.contains(words));
+        let kinds = self.changes.places.iter().filter(|(kind, _)| kind.contains(words));
         kinds.flat_map(|(_, places)| places).map(String::as_str).collect()
     }
 }

@@ -1,5 +1,6 @@
 //! `node import`: reads a file, shows what it will do, sends its batches, and creates reset links.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, BufReader, Seek as _};
 use std::path::{Path, PathBuf};
@@ -14,17 +15,21 @@ use chat_state::state::Lookup as _;
 use data_encoding::{BASE64, HEXLOWER};
 use node_base::env::{Clock, Entropy};
 use node_base::program::NODE;
+use node_consensus::cluster::export::identity;
 use node_consensus::files::census::counted;
+use node_storage::files::Directory;
 use node_storage::no_follow;
 use node_storage::query::{QueryError, StateReader};
 use serde::de::DeserializeOwned;
+use sha2::{Digest as _, Sha256};
 use wire::v2::admin::{Setting, SignupMode};
 
-use super::attachments::{self, Attachments};
+use super::attachments::{self, Attachments, with_hashes};
 use super::compare;
 use super::dataset::{Conversation, Dataset};
 use super::earlier::adapt;
 use super::export::files_beside;
+use super::late::Late;
 use super::logins::{Logins, SourceLogin};
 use super::malformed::{Malformed, Problem};
 use super::plan::{DatasetKeys, Plan, assign_names};
@@ -54,8 +59,11 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 /// asked for the link and may learn of the migration late.
 const RESET_VALID_S: u64 = 30 * 24 * 60 * 60;
 
-/// Heading in the report for attached files that an export of Samira lacks, as every piped one does.
-const FILES_MISSING: &str = "Files not imported, because they are missing; add them later with `files import`";
+/// Heading in the report for attached files that an export of Samira lacks, such as one that was made `--without-files`.
+const FILES_MISSING: &str = "Files not imported, because they are missing; a run with them adds them";
+
+/// Heading in the report for [`Late::withdrawn`].
+const FILES_WITHDRAWN: &str = "Files not attached, because their senders have edited them out of their messages here";
 
 /// Reasons why an import has failed.
 #[derive(Debug, thiserror::Error)]
@@ -131,8 +139,14 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
         original::report_as_repeated(&mut report.changes);
     }
     compare::subtract_known(&data, state, &mut report)?;
-    if attachments.is_none() {
-        subtract_missing_files(&data, &files_directory, &mut report);
+    if attachments.is_some() {
+        let Late { added, withdrawn, .. } = Late::find(&data, state)?;
+        report.added = added;
+        report.kept.files += added.files;
+        withdrawn.iter().for_each(|name| report.changes.note(FILES_WITHDRAWN, name));
+    } else {
+        let awaited = if earlier.is_some() { awaited_files(directory, state)? } else { BTreeSet::new() };
+        count_files_beside(&data, &files_directory, &awaited, &mut report);
     }
     report.logins = Logins::of(&data, state, earlier)?;
     let signup = data.policy.get(&Setting::Signup).filter(|_| !had_accounts).copied();
@@ -157,6 +171,9 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
     target.reserve_for_directory(&data, finished).map_err(stopped)?;
     report.logins = Logins::of(&data, state, Some(finished))?;
 
+    if attachments.is_some() {
+        target.send_late(&data).map_err(stopped)?;
+    }
     if data.kept().files > 0 {
         copy_files(directory, attachments, &files_directory).map_err(stopped)?;
     }
@@ -276,23 +293,33 @@ fn describe(data: &mut Dataset, had_accounts: bool) -> Imported {
     }
 }
 
-/// Moves the attached files that `directory` lacks from the counts of `report` to its changes. Their messages still list
-/// them, so that the bytes can be added later.
-fn subtract_missing_files(data: &Dataset, directory: &Path, report: &mut Imported) {
+/// The SHA-256 of each file that the state lists, and of which the node on the data `directory` has no copy.
+fn awaited_files(directory: &Path, state: &StateReader) -> Result<BTreeSet<[u8; 32]>, ImportError> {
+    let identity = identity(directory).map_err(|error| Interruption::Files(Box::new(error.into())))?;
+    let copies = Directory::of_node(directory, &identity.cluster_id);
+    let stored = state.stored_files(0, u32::MAX)?;
+    Ok(stored.iter().filter(|file| !copies.has(file.id)).map(|file| file.sha256).collect())
+}
+
+/// Compares the attached files of an export of Samira with its `directory` of files.
+///
+/// Those that it lacks move from the counts of `report` to its changes. Their messages still list them, so that the bytes
+/// can be added later. Those that it has count as added if they are `awaited` since an earlier run.
+fn count_files_beside(data: &Dataset, directory: &Path, awaited: &BTreeSet<[u8; 32]>, report: &mut Imported) {
     for item in data.timeline(0) {
-        let Item::Message { message, hashes } = item else { continue };
-        let mut hashes = hashes.iter();
-        for file in &message.details.references.files {
-            let Some(sha256) = hashes.next() else { break };
-            // The hash of a preview follows that of its picture.
-            if file.preview.is_some() {
-                hashes.next();
-            }
-            let path = directory.join(HEXLOWER.encode(sha256));
+        let (files, hashes): (Vec<_>, _) = match &item {
+            Item::Message { message, hashes } => (message.details.references.files.iter().collect(), hashes),
+            Item::Report(open) => (open.report.attachments().collect(), &open.hashes),
+            _ => continue,
+        };
+        for (file, hashes) in with_hashes(files, hashes) {
+            let path = directory.join(HEXLOWER.encode(&hashes[0]));
             let is_complete = path.symlink_metadata().is_ok_and(|it| it.is_file() && it.len() >= file.content.size);
             if !is_complete {
                 report.kept.files = report.kept.files.saturating_sub(1);
                 report.changes.note(FILES_MISSING, path.display());
+            } else if awaited.contains(&hashes[0]) {
+                report.added.files += 1;
             }
         }
     }
@@ -375,6 +402,19 @@ impl Target<'_> {
                 position += op.items.len() as u64;
             }
         }
+    }
+
+    /// Adds the files and pictures that earlier imports lacked.
+    ///
+    /// These items depend on the state and not only on the file, so no later run could resume them. Each run therefore sends
+    /// what is still missing, as an import with a digest of its own.
+    fn send_late(&self, data: &Dataset) -> Result<(), ImportError> {
+        let items = Late::find(data, self.state)?.items;
+        if items.is_empty() {
+            return Ok(());
+        }
+        let digest = Sha256::new().chain_update(self.digest).chain_update(data.now_ms.to_be_bytes()).finalize().into();
+        Target { digest, ..*self }.send(&Plan::of_late(items)).map(drop)
     }
 
     /// Reserves the new accounts of the people who log in through the LDAP directory.

@@ -6,6 +6,9 @@ use node_base::program::NODE;
 use node_storage::query::export::Withheld;
 use serde::{Deserialize, Serialize};
 
+/// Longest key, in bytes, under which the cluster reserves an account for a person of the LDAP directory.
+pub(super) const DIRECTORY_KEY_BYTES_MAX: usize = 256;
+
 /// How a person logged in at the source, if it was not with a password alone.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum SourceLogin {

@@ -78,8 +78,8 @@ pub(super) enum ArchiveError {
     PathEscapes,
     #[error("it expands to far more than an export does, like a zip bomb. If you trust it, unpack it first")]
     ZipBomb,
-    #[error("it is too large")]
-    EntryTooLarge,
+    #[error("it has a path of more than {bytes_max} bytes")]
+    PathTooLong { bytes_max: usize },
 }
 
 /// Problems with one entry in an export of Slack or Mattermost that stop the import. An entry that only lacks a value is
@@ -88,6 +88,10 @@ pub(super) enum ArchiveError {
 pub(super) enum RecordError {
     #[error("it is not a Mattermost export of version 1")]
     NotMattermost,
+    #[error("an entry is larger than {} MiB", bytes_max >> 20)]
+    TooLarge { bytes_max: usize },
+    #[error("it needs far more memory than an export of its size does, like a zip bomb")]
+    NeedsTooMuchMemory,
     #[error("cannot read the file {name}: {source}")]
     UnreadableFile { name: String, source: io::Error },
     #[error("{0}. Run the command again to continue downloading")]
@@ -157,6 +161,10 @@ pub(super) enum LineError {
     BlocksSelf,
     #[error("the person has too many blocks")]
     TooManyBlocks,
+    #[error("there are more open reports than a cluster can have")]
+    TooManyReports,
+    #[error("only a bot can be a board")]
+    InvalidBoard,
     #[error("these people already have a direct conversation")]
     DuplicateDirect,
     #[error("unknown conversation, or a person who is not in it")]

@@ -9,6 +9,7 @@
 //! * [`archive`], [`attachments`]: access to the files in an export of Slack or Mattermost.
 //! * [`keys`], [`earlier`]: how a later export refers to the people, rooms and messages of an earlier one.
 //! * [`compare`]: finds the people, rooms and messages that earlier imports have already added.
+//! * [`late`]: finds the files and pictures that earlier imports lacked.
 //! * [`logins`]: second factors and other ways of logging in that an import cannot carry over as they are.
 //! * [`plan`]: turns a dataset into the items of the import operation, and splits them into batches.
 //! * [`import`]: the import command, with its preview, its retries and the password reset links.
@@ -22,6 +23,7 @@ mod earlier;
 pub mod export;
 pub mod import;
 mod keys;
+mod late;
 pub mod logins;
 mod malformed;
 mod plan;

@@ -99,10 +99,11 @@ impl DatasetKeys {
 
 /// All items of one import, in the order in which they are sent.
 pub(super) struct Plan<'d> {
-    data: &'d Dataset,
+    /// The source of the items for messages and members, which are too many to keep decoded.
+    data: Option<&'d Dataset>,
     /// The items that precede the messages. They create the people and the conversations.
     before: Vec<Item<'d>>,
-    /// The items that follow the messages. They add members and settings, publish the rooms, and activate the accounts.
+    /// The items that follow the members. They add settings, publish the rooms, and activate the accounts.
     after: Vec<Item<'d>>,
 }
 
@@ -142,7 +143,6 @@ impl<'d> Plan<'d> {
                 });
             }
         }
-        after.extend(member_items(data));
         after.extend(profile_items(data));
         after.extend(data.blocks.iter().map(|&(person, blocked)| Item::Block { person, blocked }));
         for ((conversation, found), search) in (1..).zip(&data.conversations).zip(&keys.rooms) {
@@ -177,6 +177,7 @@ impl<'d> Plan<'d> {
         after.extend(data.organisation.as_deref().map(Item::Organisation));
         after.extend(data.meeting_url.as_deref().map(Item::MeetingUrl));
         after.append(&mut activations);
+        after.extend(data.alarms.iter().cloned());
         // Spare keys come last. If another import has stored one of them meanwhile, it then redirects no content.
         for &OtherKey { number: person, key } in &data.keys.spare_people {
             after.push(Item::PersonKey { person, key });
@@ -184,23 +185,37 @@ impl<'d> Plan<'d> {
         for &OtherKey { number: conversation, key } in &data.keys.spare_rooms {
             after.push(Item::RoomKey { conversation, key });
         }
-        let items = (1 + before.len() + data.timeline(0).len() + after.len()) as u64;
+        let items = (1 + before.len() + data.timeline(0).len() + data.members.len() + after.len()) as u64;
         let people = data.people.len() as u64;
         let conversations = data.conversations.len() as u64;
         before.insert(0, Item::Begin { people, conversations, items });
-        Plan { data, before, after }
+        Plan { data: Some(data), before, after }
+    }
+
+    /// The import of the `items` of [`Late`](super::late::Late), which creates no people or conversations.
+    pub(super) fn of_late(items: Vec<Item<'d>>) -> Plan<'d> {
+        let begin = Item::Begin { people: 0, conversations: 0, items: 1 + items.len() as u64 };
+        Plan { data: None, before: vec![begin], after: items }
     }
 
     /// Total number of items in the import.
     pub(super) fn len(&self) -> u64 {
-        (self.before.len() + self.data.timeline(0).len() + self.after.len()) as u64
+        let of_data = self.data.map_or(0, |data| data.timeline(0).len() + data.members.len());
+        (self.before.len() + of_data + self.after.len()) as u64
     }
 
     /// Iterates over the items, beginning with the item at `position`, which is counted from 0.
     pub(super) fn items(&self, position: u64) -> impl Iterator<Item = Item<'d>> {
         let in_timeline = (position as usize).saturating_sub(self.before.len());
-        let after = self.after.iter().skip(in_timeline.saturating_sub(self.data.timeline(0).len()));
-        self.before.iter().skip(position as usize).cloned().chain(self.data.timeline(in_timeline)).chain(after.cloned())
+        let in_members = in_timeline.saturating_sub(self.data.map_or(0, |data| data.timeline(0).len()));
+        let in_after = in_members.saturating_sub(self.data.map_or(0, |data| data.members.len()));
+
+        let before = self.before.iter().skip(position as usize).cloned();
+        let of_data = self
+            .data
+            .into_iter()
+            .flat_map(move |data| data.timeline(in_timeline).chain(member_items(data, in_members)));
+        before.chain(of_data).chain(self.after.iter().skip(in_after).cloned())
     }
 
     /// The items of the batch that begins at this position.
@@ -215,8 +230,9 @@ impl<'d> Plan<'d> {
     }
 }
 
-fn member_items(data: &Dataset) -> impl Iterator<Item = Item<'_>> {
-    data.members.iter().map(|&member| {
+/// The items of the members, from the one at `index` on.
+fn member_items(data: &Dataset, index: usize) -> impl Iterator<Item = Item<'_>> {
+    data.members.iter().skip(index).map(|&member| {
         if data.skipped.members.contains(&(member.conversation, member.person)) {
             return placeholder(data, member.person);
         }

@@ -12,6 +12,10 @@ use super::logins::Logins;
 const NAMES_SHOWN_MAX: usize = 20;
 const MESSAGES_SHOWN_MAX: usize = 3;
 
+/// Copies of each place that exist while a report is sanitized, and the bytes that each takes besides its text.
+const PLACE_COPIES: u64 = 3;
+const PLACE_OVERHEAD_BYTES: u64 = 64;
+
 /// Numbers of the accounts, conversations and messages in an export or import.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counts {
@@ -39,13 +43,19 @@ pub(super) fn counted(count: u64, noun: &str) -> String {
 }
 
 /// Result of `node export`.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Default, Serialize)]
 pub struct Exported {
     /// Numbers of the accounts, conversations and messages in the export.
     #[serde(flatten)]
     pub counts: Counts,
     /// User names of the accounts that have a second factor, and whose passwords the export therefore withholds.
     pub second_factors: Vec<String>,
+    /// Number of the attached files and previews that were copied.
+    pub files: u64,
+    /// Number of those that the server lacked. The export is incomplete unless this is 0.
+    pub files_missing: u64,
+    /// Number of those that were left out on request.
+    pub files_omitted: u64,
 }
 
 impl Exported {
@@ -90,6 +100,10 @@ impl Kept {
             }
             Item::Reaction { .. } => {
                 self.reactions += 1;
+                return;
+            }
+            Item::Report(open) => {
+                self.files += open.report.attachments().count() as u64;
                 return;
             }
             _ => return,
@@ -139,13 +153,44 @@ impl Omitted {
 
 /// Everything that an import changes or omits: for each kind of change, the places in the file.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct Changes(pub BTreeMap<String, Vec<String>>);
+#[serde(transparent)]
+pub struct Changes {
+    /// The places, by the heading of their kind.
+    pub places: BTreeMap<String, Vec<String>>,
+    /// Estimate of the memory that they take while the report is printed.
+    #[serde(skip)]
+    pub(super) memory_bytes: u64,
+}
 
 impl Changes {
     /// Records that something at `place` in the file was changed or omitted. `kind` is its heading in the report.
     /// `place` is printed, so it must not contain the text of a message.
     pub(super) fn note(&mut self, kind: &str, place: impl Display) {
-        self.0.entry(kind.to_owned()).or_default().push(place.to_string());
+        let place = place.to_string();
+        self.memory_bytes += PLACE_COPIES * (place.len() as u64 + PLACE_OVERHEAD_BYTES);
+        self.places.entry(kind.to_owned()).or_default().push(place);
+    }
+}
+
+/// What an import adds to the messages and accounts of earlier imports, which lacked it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Added {
+    /// Attached files.
+    pub files: u64,
+    /// Profile pictures.
+    pub pictures: u64,
+}
+
+impl Display for Added {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let files = counted(self.files, "file");
+        let pictures = counted(self.pictures, "profile picture");
+        match (self.files, self.pictures) {
+            (_, 0) => write!(f, "{files}"),
+            (0, _) => write!(f, "{pictures}"),
+            (_, _) => write!(f, "{files} and {pictures}"),
+        }?;
+        f.write_str(" that an earlier import lacked")
     }
 }
 
@@ -170,6 +215,8 @@ pub struct Imported {
     pub omitted: Omitted,
     /// The part of the file that is skipped, because the import of an earlier export has already added it.
     pub already_imported: Counts,
+    /// What the messages and accounts of earlier imports gain. `kept` includes these files.
+    pub added: Added,
     /// Whether `--dry-run` was given, so that nothing was written.
     pub dry_run: bool,
     /// Percentage of this file that earlier runs have imported. `None` if this is the first run.
@@ -193,6 +240,10 @@ impl Imported {
     pub fn preview(&self) -> String {
         let mut text = match self.resumed_at_percent {
             None => format!("This imports {}. It cannot be undone.", self.counts),
+            Some(100) if self.added != Added::default() => format!(
+                "This adds {}. People who still have no password get new reset links, which replace their earlier ones.",
+                self.added
+            ),
             Some(100) => "This file is already imported. People who still have no password get new reset links, which \
                           replace their earlier ones."
                 .to_owned(),
@@ -205,12 +256,15 @@ impl Imported {
             text.push_str(" Their names, pictures, roles and settings stay as they are here.");
             text.push_str(" People who still have no password get new reset links, which replace their earlier ones.");
         }
+        if self.added != Added::default() && self.resumed_at_percent != Some(100) {
+            write!(text, "\nIt also adds {}.", self.added).expect("text grows");
+        }
         for (title, items) in [("Administrators", &self.administrators), ("Policy", &self.policy)] {
             if !items.is_empty() {
                 write!(text, "\n{title}: {}", items.join(", ")).expect("text grows");
             }
         }
-        for (kind, places) in &self.changes.0 {
+        for (kind, places) in &self.changes.places {
             write!(text, "\n{kind} ({}):", places.len()).expect("text grows");
             // More names than places of messages are shown, because the operator more often has to act on a name.
             let shown = if places[0].contains(" at ") || places[0].contains("line ") {
@@ -240,7 +294,10 @@ impl Imported {
         if self.resumed_at_percent != Some(100) {
             text = format!("Imported {}, with {}.", self.counts, self.kept);
             text.push_str(&self.omitted.warning());
-            text.extend(self.changes.0.iter().map(|(kind, places)| format!("\n  {kind}: {}", places.len())));
+            text.extend(self.changes.places.iter().map(|(kind, places)| format!("\n  {kind}: {}", places.len())));
+        }
+        if self.added != Added::default() {
+            write!(text, "\nAdded {}.", self.added).expect("text grows");
         }
         text.push_str(&self.logins.text());
         if !self.reset_links.is_empty() {

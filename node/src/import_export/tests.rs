@@ -19,25 +19,27 @@ use wire::replication::entry::{Member, Membership, Payload};
 use wire::replication::op::{OPS, tag_of};
 use wire::v2::admin::Setting;
 use wire::v2::file::{Attachment, Blob, Playback};
+use wire::v2::request::{AnswerAlarm, Board, EndAlarm, QuietHours, RaiseAlarm, Report, SetAlarms, SetMeetingUrl};
 use wire::v2::request::{
-    Block, Bot, Forward, Hide, Notify, Pin, PinMessage, Send, SetPicture, SetPolicy, SetStatus, Webhook,
+    Block, Bot, Forward, Hide, MarkUnread, Notify, Pin, PinMessage, Send, SetPicture, SetPolicy, SetStatus, Webhook,
 };
-use wire::v2::request::{EndAlarm, RaiseAlarm, SetAlarms, SetMeetingUrl};
 use wire::v2::room::{Role, Room};
 
+use super::dataset::Dataset;
 use super::plan::{DatasetKeys, Plan};
+use super::testing::empty_state;
 use super::{export, readers};
 
 const NAMES: [&str; 4] = ["ann", "bob", "cat", "dan"];
 
-/// Ops that concern the servers, or whose state an export omits: devices, invitations, reports, unsent files, the
-/// message at which a mark as unread begins, the keys of alerts, and roll calls.
+/// Ops that concern the servers, or whose state an export omits: devices, invitations, unsent files and the keys of
+/// alerts.
 const NOT_DRAWN: &str =
     "reauthenticate signup register set_up import void login login_legacy add_device resume revoke bind_address \
-    password rehash reset invite accept report upload discard forget_files
-    quiet_hours set_push sign_in login_link reset_second_factor external restore_access count_attempt accept_attempt
+    password rehash reset invite accept upload discard forget_files
+    set_push sign_in login_link reset_second_factor external restore_access count_attempt accept_attempt
     follow_source reserve_for_directory claim_reservation provider_sign_in
-    checkpoint_date confirm_date request_backup download_backup record_replacement mark_unread_from board answer
+    checkpoint_date confirm_date request_backup download_backup record_replacement
     alarm_with_key post_webhook_alert note_unreachable erase_roll_call";
 
 /// A write of any kind that changes what users see. Many are refused, which does no harm.
@@ -61,7 +63,7 @@ fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> En
         12 if c => prepare(&Hide { conversation, on: a || b, seq }),
         11 => ops::nickname(text),
         12 => ops::view_limit(50 + bits as u32),
-        13 if c => prepare(&wire::v2::request::MarkUnread { conversation, on: a || b, number: 0, seq }),
+        13 if c => prepare(&MarkUnread { conversation, on: a || b, number: number * u64::from(b), seq }),
         13 => prepare(&Pin { conversation, pinned: a || b, seq }),
         14 => prepare(&Notify { conversation, notify: bits % 3, until_ms: bits, seq }),
         15 => prepare(&Block { user: other, on: a, seq }),
@@ -102,6 +104,21 @@ fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> En
             prepare(&SetPicture { conversation: if a { conversation } else { 0 }, user: 0, jpeg, seq })
         }
         25..30 => ops::react(conversation, number, if a { "👍" } else { "🎉" }, b || c),
+        40 => prepare(&QuietHours { start: bits, end: other, offset: 60, zone: text, seq }),
+        41 if a => prepare(&Report {
+            conversation: if b { conversation } else { 0 },
+            user: other,
+            reason: text,
+            ..Report::default()
+        }),
+        41 => prepare(&Report { conversation, number, reason: text, ..Report::default() }),
+        42 => prepare(&Board {
+            username: text,
+            device: 1000 + bits,
+            digest: &HEXLOWER.encode(&digest),
+            ..Board::default()
+        }),
+        43 => prepare(&AnswerAlarm { conversation, number, answer: 1 + bits % 3, ..AnswerAlarm::default() }),
         _ => ops::post(conversation, text, if a { number } else { 0 }, &[bits % 5][..b.into()]),
     }
 }
@@ -136,13 +153,18 @@ fn view(reader: &StateReader, user: u64) -> impl PartialEq + std::fmt::Debug + u
     let synced = reader.sync(user, &from, 1000, false).unwrap();
     assert!(!synced.more);
     let records = |is_wanted: &dyn Fn(bool, u64) -> bool| {
-        // The rate limit on alarms and the cooldown of bots are over long before an import.
-        let exported = synced.records.iter().filter(|it| !it.table.starts_with("alarm_"));
+        // Rate limits and cooldowns are over long before an import. Where a mark begins is a message number, which the
+        // comparison of the two exports covers.
+        let is_compared = |table: &str| {
+            !table.starts_with("alarm_") && ![MarkUnread::FROM_TABLE, "nickname_corrected"].contains(&table)
+        };
+        let exported = synced.records.iter().filter(|it| is_compared(&it.table));
         let wanted = exported.filter(|it| it.value != 0 && is_wanted(it.table == Block::TABLE, it.key));
         BTreeSet::from_iter(
             wanted.map(|it| format!("{} {}", it.table, if it.table == Block::TABLE { it.key } else { it.value })),
         )
     };
+    let has_blocks = !records(&|is_block, _| is_block).is_empty();
     let mut conversations = Vec::new();
     for id in BTreeSet::from_iter(synced.conversations.iter().map(|summary| summary.conversation)) {
         let Some(HistoryPage { mut messages, .. }) = reader.history(user, id, Span::After(0), 1000, 1000).unwrap()
@@ -175,7 +197,18 @@ fn view(reader: &StateReader, user: u64) -> impl PartialEq + std::fmt::Debug + u
         receipts.chain(&mut summary.mentions).for_each(position);
         if let Some(room) = &mut summary.room {
             room.changed = 0;
-            room.alarms.latest = None;
+            // An export does not say who has chosen these, so no block hides them after an import.
+            if has_blocks {
+                room.name.clear();
+                room.search.clear();
+                room.topic.clear();
+                room.picture = 0;
+            }
+            if let Some(alarm) = &mut room.alarms.latest {
+                position(&mut alarm.number);
+                alarm.id = 0;
+            }
+            position(&mut room.alarms.incident.first);
             room.history_from.iter_mut().for_each(position);
         }
         conversations.push((summary, messages, records(&|is_block, key| !is_block && key == id)));
@@ -186,7 +219,13 @@ fn view(reader: &StateReader, user: u64) -> impl PartialEq + std::fmt::Debug + u
     (
         format!(
             "{:?}",
-            (&synced.account, reader.user(user).unwrap(), records(&|is_block, _| is_block), policy, webhook)
+            (
+                &synced.account,
+                reader.user(user).unwrap(),
+                records(&|is_block, key| is_block || key == 0),
+                policy,
+                webhook
+            )
         ),
         conversations,
     )
@@ -198,20 +237,28 @@ fn exported(reader: &StateReader) -> String {
     String::from_utf8(bytes).unwrap()
 }
 
+fn import(machine: &mut Machine, export: &str, now_ms: u64) -> Dataset {
+    let data = readers::samira::read(export.as_bytes(), now_ms).unwrap();
+    let keys = DatasetKeys::of(&data);
+    let items = Plan::new(&data, &keys).items(0).collect();
+    assert_eq!(
+        machine.apply(as_operator(EncodedOp::new(&Import { digest: [0; 32], position: 0, items }))),
+        Outcome::Done
+    );
+    data
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(16))]
     #[test]
     fn every_user_sees_the_same_after_export_and_import(
-        steps in prop::collection::vec((1..=4_u64, [0..40_u64, 1..4, 1..8, 1..5, 0..256]), 0..300),
+        steps in prop::collection::vec((1..=4_u64, [0..44_u64, 1..4, 1..8, 1..5, 0..256]), 0..300),
     ) {
         let directory = tempfile::tempdir().unwrap();
         let open = |path: PathBuf| (Machine::on(StateDb::open(&path).unwrap()), StateReader::open(&path).unwrap());
         let [(mut old, before), (mut new, after)] = ["old", "new"].map(|name| open(directory.path().join(name)));
         apply(&mut old, &before, steps);
-        let data = readers::samira::read(exported(&before).as_bytes(), old.time_ms()).unwrap();
-        let keys = DatasetKeys::of(&data);
-        let items = Plan::new(&data, &keys).items(0).collect();
-        assert_eq!(new.apply(as_operator(EncodedOp::new(&Import { digest: [0; 32], position: 0, items }))), Outcome::Done);
+        let data = import(&mut new, &exported(&before), old.time_ms());
         for user in (1..=data.people.len() as u64).filter(|&user| before.user(user).unwrap().unwrap().live) {
             assert_eq!(view(&before, user), view(&after, user));
         }
@@ -223,8 +270,50 @@ proptest! {
 }
 
 #[test]
+fn roll_calls_and_reports_outlive_their_messages_and_rooms() {
+    let (_old_directory, mut old, before) = empty_state();
+    apply(&mut old, &before, Vec::new());
+    let write = |machine: &mut Machine, user, request: &dyn Prepare| {
+        let outcome = machine.write(user, request.prepare().unwrap());
+        assert!(!matches!(outcome, Outcome::Refused(_)), "{outcome:?}");
+    };
+    let last = |room| before.summary(1, room).unwrap().unwrap().last_number;
+    write(&mut old, 1, &SetAlarms { conversation: 1, mode: 1, silent: false, seq: 0 });
+    let mut numbers = Vec::new();
+    for text in ["fire", "flood"] {
+        write(&mut old, 1, &RaiseAlarm { conversation: 1, text, drill: false, key: "", seq: 0 });
+        let number = last(1);
+        write(&mut old, 2, &AnswerAlarm { conversation: 1, number, answer: 2, ..AnswerAlarm::default() });
+        write(&mut old, 1, &EndAlarm { conversation: 1, number, seq: 0 });
+        numbers.push(number);
+    }
+    old.write(1, ops::delete(Chat::Id(1), vec![numbers[0]]));
+
+    let doomed = old.create_room(2, Room { name: "doomed", ..Room::default() }, &[1, 3]);
+    old.write(2, ops::post(doomed, "abuse", 0, &[]));
+    write(&mut old, 2, &SetPicture { conversation: 0, user: 0, jpeg: "YWJj", seq: 0 });
+    write(&mut old, 3, &Report { conversation: doomed, number: last(doomed), ..Report::default() });
+    write(&mut old, 3, &Report { user: 2, ..Report::default() });
+    let changed = before.summary(2, doomed).unwrap().unwrap().room.unwrap().changed;
+    old.write(2, ops::configure(doomed, Room { name: "doomed", gone: true, changed, ..Room::default() }));
+
+    let (_new_directory, mut new, after) = empty_state();
+    import(&mut new, &exported(&before), old.time_ms());
+    assert_eq!(exported(&before), exported(&after));
+    let roll_calls = |state: &StateReader| {
+        let (listed, _) = state.roll_calls(1, 1, u64::MAX, 10).unwrap().unwrap();
+        Vec::from_iter(listed.into_iter().map(|one| (one.text, one.counts, one.alarm.end)))
+    };
+    assert_eq!((roll_calls(&after).len(), roll_calls(&after)), (2, roll_calls(&before)));
+    let (reports, _) = after.reports(1, 0, 10).unwrap();
+    let [person, message] = &reports[..] else { panic!("{} reports", reports.len()) };
+    assert_eq!((&*message.report.text, &*message.room_name, message.is_deleted), ("abuse", "doomed", true));
+    assert_eq!(after.picture(1, person.context.picture).unwrap().unwrap(), b"abc");
+}
+
+#[test]
 fn every_op_is_drawn_or_known_not_to_be_exported() {
-    let drawn = (0..40).flat_map(|kind| [0, 1, 6, 40, 41].map(|bits| draw([kind, 1, 1, 1, bits], 0).raw().tag));
+    let drawn = (0..44).flat_map(|kind| [0, 1, 5, 6, 40, 41].map(|bits| draw([kind, 1, 1, 1, bits], 0).raw().tag));
     let known = BTreeSet::from_iter(drawn.chain(NOT_DRAWN.split_whitespace().map(tag_of)));
     for name in OPS.iter().flatten() {
         assert!(known.contains(&tag_of(name)), "add `{name}` to `draw`, and export what it stores");

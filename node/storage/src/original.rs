@@ -9,6 +9,12 @@ use rusqlite::{Connection, OpenFlags, Row};
 
 use crate::tables::rows::Prepared as _;
 
+/// Bytes of a value that are read. It is several times the longest message, so that the import can tell that it cuts one.
+const VALUE_BYTES_MAX: usize = 4 * wire::limits::MESSAGE_TEXT_BYTES_MAX;
+
+/// Longest default value of a column, in characters of SQL. Those of the original have one.
+const DEFAULT_CHARS_MAX: u32 = 64;
+
 /// Reason why a file cannot be read as a database of the original.
 #[derive(Debug, thiserror::Error)]
 pub enum OriginalError {
@@ -18,6 +24,9 @@ pub enum OriginalError {
     /// A table is missing.
     #[error("it is not a database of the original system: it has no table {0}")]
     NoTable(&'static str),
+    /// A table has a generated column or a long default value.
+    #[error("it is not a database of the original system: its table {0} has computed values")]
+    Computed(&'static str),
 }
 
 impl From<rusqlite::Error> for OriginalError {
@@ -46,7 +55,7 @@ pub struct Message {
     pub id: i64,
     /// Keys of the sender and the receiver.
     pub people: [String; 2],
-    /// Text. Bytes that are not UTF-8 are replaced.
+    /// Text, or the beginning of a very long one. Bytes that are not UTF-8 are replaced.
     pub text: String,
     /// Local time of the server, in ISO 8601 without a zone.
     pub timestamp: String,
@@ -64,16 +73,21 @@ impl OriginalDb {
         let connection = Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
         // Sorting must not leave message texts in temporary files.
         connection.execute_batch("PRAGMA trusted_schema = OFF; PRAGMA temp_store = MEMORY; BEGIN")?;
-        let finding: String = connection.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))?;
-        if finding != "ok" {
-            return Err(OriginalError::Sqlite(finding));
-        }
         for table in ["users", "userconfig", "messages"] {
             // A view could yield rows without end.
             if connection.count("SELECT count(*) FROM sqlite_schema WHERE type = 'table' AND name = ?1", [table])? == 0
             {
                 return Err(OriginalError::NoTable(table));
             }
+            // Such values take no space in the file, so a small one could fill the memory.
+            let computed = "SELECT count(*) FROM pragma_table_xinfo(?1) WHERE hidden OR length(dflt_value) > ?2";
+            if connection.count(computed, (table, DEFAULT_CHARS_MAX))? > 0 {
+                return Err(OriginalError::Computed(table));
+            }
+        }
+        let finding: String = connection.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))?;
+        if finding != "ok" {
+            return Err(OriginalError::Sqlite(finding));
         }
         connection.execute_batch(
             "CREATE TEMP TABLE name_keys (id INTEGER PRIMARY KEY, key INTEGER);
@@ -97,9 +111,12 @@ impl OriginalDb {
 
     /// Passes all messages to `visit`, in the order of their timestamps, until it fails.
     pub fn messages<E: From<OriginalError>>(&self, mut visit: impl FnMut(Message) -> Result<(), E>) -> Result<(), E> {
-        let query = "SELECT id, CAST(sender_id AS BLOB), CAST(receiver_id AS BLOB), CAST(content AS BLOB),
-                            CAST(timestamp AS BLOB), read IS TRUE
-                     FROM messages ORDER BY timestamp, id";
+        // The text is cut here already, or the sorter would hold a second copy of it.
+        let query = &format!(
+            "SELECT id, CAST(sender_id AS BLOB), CAST(receiver_id AS BLOB),
+                 substr(CAST(content AS BLOB), 1, {VALUE_BYTES_MAX}), CAST(timestamp AS BLOB), read IS TRUE
+             FROM messages ORDER BY timestamp, id"
+        );
         let read = |row: &Row<'_>| {
             let people = [text_at(row, 1)?, text_at(row, 2)?];
             let text = text_at(row, 3)?;
@@ -114,5 +131,6 @@ impl OriginalDb {
 
 /// Reads a column that was cast to a blob, because any column may hold any type. NULL is the empty text.
 fn text_at(row: &Row<'_>, column: usize) -> rusqlite::Result<String> {
-    Ok(String::from_utf8_lossy(row.get_ref(column)?.as_blob_or_null()?.unwrap_or_default()).into_owned())
+    let bytes = row.get_ref(column)?.as_blob_or_null()?.unwrap_or_default();
+    Ok(String::from_utf8_lossy(&bytes[..bytes.len().min(VALUE_BYTES_MAX)]).into_owned())
 }

@@ -1,5 +1,8 @@
 //! `node export` and `node import`.
 
+mod files;
+mod limits;
+
 use std::fs;
 use std::io::{BufRead as _, BufReader, Read, Write as _};
 use std::net::TcpListener;
@@ -29,9 +32,9 @@ fn new_cluster() -> Cluster {
     Cluster::start_prepared(1, |node| node.env.push(("SAMIRA_TEST_FIRST_RUN".into(), "true".into())))
 }
 
-/// A short export, which must fit the pipe.
+/// The lines of an export.
 pub(crate) fn export(node: &Node) -> String {
-    let output = node.cli(&["export"]);
+    let output = node.cli(&["export", "--without-files"]);
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }
@@ -82,6 +85,7 @@ fn export_import_and_export_give_the_same_lines() {
 
     let answer = import(target, &file, &["--from", "samira", "--yes"]).unwrap();
     assert_eq!((&answer["changes"], &answer["reset_links"][0]["username"]), (&json!({}), &json!("dee")));
+    assert_eq!(answer["logins"]["second_factors_unmarked"], Value::Null);
     assert_eq!(export(target), lines);
     let mut ann = legacy_client::Client::connect(target.address(), Codec::Json).unwrap();
     ann.login("ann").unwrap();
@@ -146,7 +150,7 @@ fn account_with_a_second_factor_is_named_and_gets_a_reset_link_in_place_of_its_p
 
     // Programs that read exports rely on this version and this value (docs/operations/import-export.md).
     let lines = fs::read_to_string(&file).unwrap();
-    assert!(lines.starts_with(r#"{"type":"samira","version":1}"#), "{lines}");
+    assert!(lines.starts_with(r#"{"type":"samira","version":2}"#), "{lines}");
     assert!(lines.contains(r#""password_hash":"$argon2id$withheld$second-factor","created_ms""#), "{lines}");
 
     let preview = target.cli_stdout(&["import", file.to_str().unwrap(), "--from", "samira", "--dry-run"]);
@@ -184,7 +188,7 @@ fn import_reports_damaged_passwords_and_working_webhooks() {
 #[test]
 fn import_resumes_after_the_leader_is_killed() {
     let mut lines = vec![
-        r#"{"type":"samira","version":1}"#.to_owned(),
+        r#"{"type":"samira","version":2}"#.to_owned(),
         r#"{"type":"person","id":1,"name":"ann","nickname":"ann","created_ms":1}"#.to_owned(),
         r#"{"type":"room","id":1,"name":"lab"}"#.to_owned(),
     ];

@@ -45,6 +45,15 @@ fn parse_lines(text: &str) -> Vec<Value> {
     text.lines().map(|line| line.parse().unwrap()).collect()
 }
 
+/// An export without the types of lines that format 2 has added.
+fn in_format_1(export: &str) -> String {
+    let mut lines = parse_lines(export);
+    lines.retain(|line| !["alarm", "attendance", "report"].iter().any(|kind| line["type"] == *kind));
+    let count = lines.len() - 1;
+    lines[count]["lines"] = count.into();
+    lines.iter().map(|line| format!("{line}\n")).collect()
+}
+
 impl Release {
     fn server(&self) -> &Node {
         &self.cluster.nodes[0]
@@ -91,7 +100,8 @@ impl Release {
     /// Checks all that an export holds, and that passwords, search, files, the bot and the webhook work.
     fn check_contents(&self) {
         self.node("export new.jsonl");
-        self.check_lines("export.jsonl", &fs::read_to_string(self.path("new.jsonl")).unwrap());
+        let exported = fs::read_to_string(self.path("new.jsonl")).unwrap();
+        self.check_lines("export.jsonl", &in_format_1(&exported));
 
         let address = self.server().address();
         self.chat("bob", &format!("--connect {address} login bob"));
@@ -112,7 +122,7 @@ impl Release {
         let later = r#"[{"ts": "1000086400.000100", "user": "U1", "text": "later"}]"#;
         fs::write(self.path("slack/imported/2001-09-10.json"), later).unwrap();
         self.node("import --from slack slack --yes");
-        let export = self.node("export");
+        let export = self.node("export --without-files");
         for part in [r#""name":"cy"#, r#""name":"imported"#, r#""text":"from Slack"#, r#""text":"later"#] {
             assert_eq!(export.matches(part).count(), 1, "{part} in {export}");
         }
@@ -124,10 +134,10 @@ impl Release {
         let status = format!("--connect {} status --json", invitation.rsplit_once('/').unwrap().0);
         wait_until("an empty outbox", || parse_lines(&self.chat("profile", &status))[0]["outbox"] == 0);
         self.chat("profile", "send bob online");
-        assert_eq!(self.node("export").matches("queued offline").count(), 1);
+        assert_eq!(self.node("export --without-files").matches("queued offline").count(), 1);
     }
 
-    /// Checks the open alarm and the relay for calls, which no export holds. Release 0.1.0 had neither.
+    /// Checks the open alarm and the relay for calls, which the frozen export lacks. Release 0.1.0 had neither.
     fn check_alarm_and_relay(&self) {
         let Ok(roll_call) = fs::read_to_string(self.path("roll-call.csv")) else { return };
         self.chat("ann", &format!("--connect {} login ann", self.server().address()));

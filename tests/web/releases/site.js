@@ -113,7 +113,7 @@ export class Site {
 
   /** The lines of an export, without the first and the last, which describe the file. */
   async exported() {
-    return parseLines(await this.run("export")).slice(1, -1);
+    return parseLines(await this.run("export", "--without-files")).slice(1, -1);
   }
 
   /** Runs `chat` with a profile of the site, and returns the objects that it prints. */

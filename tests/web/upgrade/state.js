@@ -52,7 +52,9 @@ export async function fillCluster(t, cluster, link, admin) {
 
 /** The lines of an export, without the first and the last, which describe the file. */
 async function exportOf(node) {
-  const text = await run(node.release.program("node"), ["export", "--data-dir", node.dataDir]);
+  // Release 0.2.0 does not know this option, and leaves the files out anyway.
+  const options = node.release === CURRENT ? ["--without-files"] : [];
+  const text = await run(node.release.program("node"), ["export", ...options, "--data-dir", node.dataDir]);
   return parseLines(text).slice(1, -1);
 }
 

@@ -15,7 +15,7 @@ use crate::rule::{Context, RuleResult};
 use crate::state::{Rows, State};
 
 pub(super) const CHOICES: Table = Table::new(Notify::TABLE);
-const QUIET_HOURS: Table = Table::new(QuietPeriod::TABLE);
+pub(super) const QUIET_HOURS: Table = Table::new(QuietPeriod::TABLE);
 
 /// Sets the notification level and the mute time of one of the user's conversations.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -26,7 +26,7 @@ pub(crate) const UNREAD: Table = Table::new(request::MarkUnread::TABLE);
 
 /// Maps the id of a conversation in [`UNREAD`] to the number of the first message that counts as unread, if the user has
 /// chosen one.
-const UNREAD_FROM: Table = Table::new(request::MarkUnread::FROM_TABLE);
+pub(crate) const UNREAD_FROM: Table = Table::new(request::MarkUnread::FROM_TABLE);
 
 /// Largest value of a record that a browser reads exactly from JSON.
 const RECORD_VALUE_MAX: u64 = (1 << 53) - 1;

@@ -8,10 +8,9 @@ mod renames;
 mod tests;
 
 use chat_state::admin::{ImportKey, ImportProgress};
-use chat_state::state::Lookup as _;
 use node_storage::query::{QueryError, StateReader};
 
-use super::compare::user_id;
+use super::compare::{conversation_id, user_id};
 use super::dataset::{Conversation, Dataset};
 use super::keys::OtherKey;
 
@@ -66,22 +65,10 @@ fn keep_new_messages_unread(
 ) -> Result<(), QueryError> {
     for member in data.members.iter().filter(|member| member.read != u64::MAX) {
         let Some(user) = user_id(data, member.person, state, None)? else { continue };
-        let conversation = match data.conversation(member.conversation) {
-            Some(&Conversation::Direct { people: [one, other], .. }) => {
-                match (user_id(data, one, state, None)?, user_id(data, other, state, None)?) {
-                    (Some(one), Some(other)) => state.direct(one, other)?,
-                    _ => None,
-                }
-            }
-            Some(Conversation::Room(_)) => {
-                match state.imported(ImportKey::Room(data.room_keys[&member.conversation]))? {
-                    Some(room) if state.is_in_room(user, room)? => Some(room),
-                    _ => None,
-                }
-            }
-            None => None,
-        };
-        if conversation.is_some_and(|id| !import.is_some_and(|import| import.has_conversation(id))) {
+        let Some(id) = conversation_id(data, member.conversation, state)? else { continue };
+        let is_direct = matches!(data.conversation(member.conversation), Some(Conversation::Direct { .. }));
+        let is_member = is_direct || state.is_in_room(user, id)?;
+        if is_member && !import.is_some_and(|import| import.has_conversation(id)) {
             data.skipped.members.insert((member.conversation, member.person));
         }
     }

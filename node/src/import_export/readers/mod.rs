@@ -2,6 +2,7 @@
 
 pub(super) mod mattermost;
 pub(super) mod original;
+mod record;
 pub(super) mod samira;
 pub(super) mod slack;
 pub(super) mod workspace;

@@ -27,8 +27,8 @@ const NOT_MOVED: &str = "Senders whose messages the original has stored for the 
 
 /// Corrects the `changes` of a file that is already imported, whose messages stay where the first import has put them.
 pub(in crate::import_export) fn report_as_repeated(changes: &mut Changes) {
-    if let Some(senders) = changes.0.remove(WITHHELD) {
-        changes.0.insert(NOT_MOVED.to_owned(), senders);
+    if let Some(senders) = changes.places.remove(WITHHELD) {
+        changes.places.insert(NOT_MOVED.to_owned(), senders);
     }
 }
 
@@ -307,7 +307,7 @@ mod tests {
                     INSERT INTO messages VALUES (1, 'ann_lee', 'ann', 'for bob', '2026-01-01T02:00:01', 0)";
         let mut data = read_with(rows, |_| {}).unwrap();
         report_as_repeated(&mut data.changes);
-        assert!(!data.changes.0.contains_key(WITHHELD));
+        assert!(!data.changes.places.contains_key(WITHHELD));
         assert_eq!(data.changed("still sees them"), ["ann_lee (1 message stored for ann)"]);
     }
 

@@ -1,5 +1,8 @@
 //! Reads the JSON Lines file that `node export` has written.
 
+mod alarms;
+mod reports;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, Read as _};
 
@@ -11,23 +14,28 @@ use chat_state::message::{Details, Message, References};
 use chat_state::room::{Notice, Webhook};
 use data_encoding::HEXLOWER;
 use node_storage::query::export::{
-    BlobLine, FORMAT_VERSION, FileLine, Line, MemberLine, MessageLine, PersonLine, ROLES, Withheld,
+    BlobLine, FORMAT_VERSION, FileLine, Line, MemberLine, MessageLine, PersonLine, QuietHoursLine, ROLES, Withheld,
 };
-use wire::limits::{BLOCKS_PER_USER_MAX, MENTIONS_MAX, MESSAGE_TEXT_BYTES_MAX, VIEW_LIMIT_MAX};
+use wire::limits::{BLOCKS_PER_USER_MAX, MENTIONS_MAX, VIEW_LIMIT_MAX};
 use wire::v2::admin::Setting;
 use wire::v2::alarm::AlarmMode;
 use wire::v2::file::{is_valid_media_type, is_valid_name};
 use wire::v2::item::MENTION_ALL;
-use wire::v2::notify::NotifyLevel;
+use wire::v2::notify::{NotifyLevel, QuietPeriod};
 use wire::v2::request::Notify;
 use wire::v2::room::{Act, Role};
 
 use crate::import_export::dataset::{Conversation, Dataset};
-use crate::import_export::logins::{SourceLogin, UnmarkedFactors};
+use crate::import_export::keys::key;
+use crate::import_export::logins::{DIRECTORY_KEY_BYTES_MAX, SourceLogin, UnmarkedFactors};
 use crate::import_export::malformed::{LineError, Malformed, Problem};
 
-/// Longest line in bytes. A line holds at most one message, and JSON escaping can turn one byte of its text into six.
-const LINE_BYTES_MAX: u64 = 7 * MESSAGE_TEXT_BYTES_MAX as u64;
+/// Longest line in bytes. A line holds at most one message or report with its attachments, and JSON escaping can turn one
+/// byte of a text into six.
+const LINE_BYTES_MAX: u64 = 1 << 20;
+
+/// Largest value of a record that a browser reads exactly from JSON.
+const RECORD_VALUE_MAX: u64 = (1 << 53) - 1;
 
 /// The first bytes of a file that gzip has compressed (RFC 1952).
 const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
@@ -45,7 +53,9 @@ pub(in crate::import_export) fn read(mut input: impl BufRead, now_ms: u64) -> Re
         reader.number += 1;
         let result = match input.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut bytes) {
             Ok(0) if reader.has_ended => {
-                assume_required_factors(&mut reader.data);
+                if reader.version == 1 {
+                    assume_required_factors(&mut reader.data);
+                }
                 return Ok(reader.data);
             }
             Ok(0) => Err(LineError::Truncated.into()),
@@ -58,7 +68,7 @@ pub(in crate::import_export) fn read(mut input: impl BufRead, now_ms: u64) -> Re
     }
 }
 
-/// Handles an export that marks nobody as having a second factor, and so may be from 0.1.0, which had no such mark.
+/// Handles an export of format 1 that marks nobody as having a second factor, and so may be from 0.1.0, which had no such mark.
 ///
 /// Everybody of whom the exported policy requires a second factor is assumed to have had one. If they kept their
 /// password, whoever knows it could enrol their own phone at the first login.
@@ -112,6 +122,22 @@ fn picture(base64: &str) -> Result<Vec<u8>, LineError> {
     data_encoding::BASE64.decode(base64.as_bytes()).map_err(|_| LineError::InvalidBase64)
 }
 
+fn hashes_of<'f>(files: impl Iterator<Item = &'f FileLine>) -> Result<Vec<[u8; 32]>, LineError> {
+    files.flat_map(FileLine::blobs).map(|blob| digest(&blob.sha256)).collect()
+}
+
+fn attachments(files: Vec<FileLine>) -> Result<Vec<Attachment>, LineError> {
+    files.into_iter().map(attachment).collect()
+}
+
+/// The value of the record with these quiet hours.
+fn quiet_hours(QuietHoursLine { start, end, offset, zone }: QuietHoursLine) -> Result<u64, LineError> {
+    let is_in_range =
+        start.max(end).max(offset) < QuietPeriod::DAY && zone < RECORD_VALUE_MAX / QuietPeriod::DAY.pow(3);
+    require(is_in_range, LineError::OutOfRange { field: "quiet_hours" })?;
+    Ok(QuietPeriod { start, end, offset, zone }.value())
+}
+
 fn attachment(
     FileLine { name, media_type, content, preview, width, height, description, playback }: FileLine,
 ) -> Result<Attachment, LineError> {
@@ -126,6 +152,8 @@ struct Reader {
     data: Dataset,
     /// Number of the current line, from 1.
     number: u64,
+    /// Version of the file's format.
+    version: u32,
     has_ended: bool,
     /// The members that were read so far, as the numbers of a conversation and of a person.
     members: BTreeSet<(u64, u64)>,
@@ -134,6 +162,10 @@ struct Reader {
     positions: BTreeMap<u64, u64>,
     /// For each person, how many other people they have blocked.
     blocks: BTreeMap<u64, u64>,
+    /// The alarms that were read so far, each as the number of its room and the position of its message.
+    alarms: BTreeSet<(u64, u64)>,
+    /// Number of the reports that were read so far.
+    reports: u64,
 }
 
 impl Reader {
@@ -143,7 +175,10 @@ impl Reader {
         require(is_header == (self.number == 1), LineError::MisplacedHeader)?;
         let next_conversation = self.data.conversations.len() as u64 + 1;
         match line {
-            Line::Samira { version } => require((1..=FORMAT_VERSION).contains(&version), LineError::NewerFormat),
+            Line::Samira { version } => {
+                self.version = version;
+                require((1..=FORMAT_VERSION).contains(&version), LineError::NewerFormat)
+            }
             Line::Person(person) => self.add_person(person),
             Line::Block { person, blocked } => {
                 self.require_people([person, blocked])?;
@@ -211,7 +246,7 @@ impl Reader {
             }
             Line::Notice { conversation, time_ms, act, by, person, count, text } => {
                 require(self.is_room(conversation), LineError::Unknown { kind: "room" })?;
-                self.require_people([by, person].into_iter().filter(|person| *person != 0))?;
+                self.require_people_or_nobody([by, person])?;
                 let notice = Notice {
                     act: Act::from_number(act).ok_or(LineError::Unknown { kind: "act" })?,
                     by,
@@ -224,6 +259,9 @@ impl Reader {
                 )
             }
             Line::Member(member) => self.add_member(member),
+            Line::Alarm(alarm) => self.add_alarm(alarm),
+            Line::Attendance(attendance) => self.add_attendance(attendance),
+            Line::Report(report) => self.add_report(*report),
             Line::Organisation { name } => {
                 require(wire::names::check_nickname(&name).is_ok(), LineError::InvalidName)?;
                 require(self.data.organisation.replace(name).is_none(), LineError::Duplicate { kind: "name" })
@@ -268,6 +306,11 @@ impl Reader {
         )
     }
 
+    /// Like [`Reader::require_people`], for fields in which 0 stands for nobody.
+    fn require_people_or_nobody(&self, people: impl IntoIterator<Item = u64>) -> Result<(), LineError> {
+        self.require_people(people.into_iter().filter(|&person| person != 0))
+    }
+
     fn add_person(&mut self, mut person: PersonLine) -> Result<(), LineError> {
         require(person.id == self.data.people.len() as u64 + 1, LineError::IdOutOfSequence { kind: "people" })?;
         require(!person.name.is_empty(), LineError::Unnamed { kind: "person" })?;
@@ -285,7 +328,28 @@ impl Reader {
             person.password_hash = None;
             self.data.logins.insert(person.id, SourceLogin::SecondFactor(withheld));
         }
+        if let Some(key) = person.directory_key.take() {
+            let is_bounded = (1..=DIRECTORY_KEY_BYTES_MAX).contains(&key.len());
+            require(is_bounded, LineError::OutOfRange { field: "directory_key" })?;
+            self.data.logins.entry(person.id).or_insert(SourceLogin::Directory { key });
+        }
+        if let Some(line) = person.quiet_hours {
+            self.data.push(&Item::QuietHours { person: person.id, value: quiet_hours(line)? });
+        }
+        if person.board {
+            self.add_board(&person)?;
+        }
         self.data.add_person(person);
+        Ok(())
+    }
+
+    fn add_board(&mut self, bot: &PersonLine) -> Result<(), LineError> {
+        require(bot.bot, LineError::InvalidBoard)?;
+        let heading =
+            "Boards that need a new key from `chat admin board key NAME`, because theirs names the other cluster";
+        self.data.changes.note(heading, &bot.name);
+        let device = key(&["board", &bot.id.to_string(), &self.data.now_ms.to_string()]).max(1);
+        self.data.push(&Item::Board { person: bot.id, device });
         Ok(())
     }
 
@@ -314,9 +378,8 @@ impl Reader {
         )?;
         self.require_people(mentions.iter().copied().filter(|&person| person != MENTION_ALL))?;
         let mentions = BTreeSet::from_iter(mentions).into_iter().collect();
-        let blobs = files.iter().flat_map(|one| [&one.content].into_iter().chain(&one.preview));
-        let hashes = blobs.map(|blob| digest(&blob.sha256)).collect::<Result<_, _>>()?;
-        let files = files.into_iter().map(attachment).collect::<Result<_, _>>()?;
+        let hashes = hashes_of(files.iter())?;
+        let files = attachments(files)?;
         let details = Details {
             references: References { reply_to, mentions, files, forwarded },
             edited_ms,
@@ -350,6 +413,7 @@ impl Reader {
             notify,
             muted_until_ms: until_ms,
             marked_by,
+            unread_from,
             hidden,
         } = member;
         require(
@@ -365,6 +429,9 @@ impl Reader {
         };
         let member = Member { conversation, person, role, floor, read, delivered, pinned, notify, marked_by, hidden };
         self.data.add_member(member, format_args!("line {}", self.number));
+        if unread_from != 0 {
+            self.data.push(&Item::UnreadFrom { conversation, person, number: unread_from.min(RECORD_VALUE_MAX) });
+        }
         Ok(())
     }
 }
@@ -395,7 +462,7 @@ mod tests {
         assert_eq!(data.transcript(), ["1 notice: lab", "2 ann: hello"]);
         assert_eq!((data.members[0].role, data.members[0].read), (Role::Owner, 1));
         assert_eq!((&data.blocks[..], data.policy[&Setting::DefaultRoom]), (&[(1, 2)][..], 1));
-        assert!(data.changes.0.is_empty());
+        assert!(data.changes.places.is_empty());
     }
 
     #[test]
@@ -432,7 +499,7 @@ mod tests {
     #[test]
     fn malformed_lines_are_rejected() {
         for (from, to, error) in [
-            (r#""version":1"#, r#""version":2"#, "line 1: this version"),
+            (r#""version":1"#, r#""version":3"#, "line 1: this version"),
             ("$argon2id$x", "secret", "line 2: password_hash"),
             (r#""id":2,"name""#, r#""id":3,"name""#, "line 3: ids of people"),
             (r#""blocked":2"#, r#""blocked":3"#, "line 4: unknown person"),

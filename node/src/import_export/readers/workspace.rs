@@ -26,8 +26,8 @@ use crate::import_export::archive::Archive;
 use crate::import_export::attachments::{Attachments, Source};
 use crate::import_export::dataset::{Conversation, Dataset, printable};
 use crate::import_export::keys::key;
+use crate::import_export::late::{Nameless, named_placeholder};
 use crate::import_export::malformed::RecordError;
-use crate::import_export::report::counted;
 use crate::slack::emoji;
 use crate::slack::markup::Directory;
 use crate::slack::payload::text_of;
@@ -40,10 +40,6 @@ pub(super) const NO_TIME: &str = "Messages omitted, because they have no valid t
 
 /// How many consecutive keys are tried for messages of one conversation that have the same time.
 const SAME_TIME_MESSAGES_MAX: u64 = 1000;
-
-/// Largest JSON document in bytes that is read from an export. The largest in practice is Slack's `users.json`, with
-/// about 2 KiB per person.
-pub(super) const JSON_BYTES_MAX: u64 = 128 << 20;
 
 /// Looks up each of the `paths`, such as `/profile/name`, in `value`. Returns the first string that is not blank, or an
 /// empty string.
@@ -158,6 +154,9 @@ pub(super) struct Workspace {
     /// Replies that were read before the message that they answer. Each has the conversation and key of that message,
     /// and the place of the reply in the export.
     early_replies: Vec<((u64, u64), String)>,
+    /// Estimate of the memory that is in use besides [`Dataset::memory_bytes`], and the limit on both together.
+    other_memory_bytes: u64,
+    memory_bytes_max: u64,
 }
 
 impl Directory for Workspace {
@@ -179,6 +178,8 @@ impl Workspace {
     pub(super) fn new(archive: Archive, now_ms: u64) -> Workspace {
         Workspace {
             data: Dataset::new(now_ms),
+            other_memory_bytes: 0,
+            memory_bytes_max: archive.memory_bytes_max,
             attachments: Attachments::new(archive),
             digest: Sha256::new(),
             people: BTreeMap::new(),
@@ -187,6 +188,20 @@ impl Workspace {
             contents: BTreeMap::new(),
             early_replies: Vec::new(),
         }
+    }
+
+    /// Records that a reader keeps this many bytes outside of the dataset.
+    pub(super) fn charge_memory(&mut self, bytes: usize) {
+        self.other_memory_bytes += bytes as u64;
+    }
+
+    /// Fails if the content so far is out of all proportion to the size of the export. Readers call it after each record.
+    /// A limit on the JSON is not enough, because a few bytes of it can stand for an account or a long mention.
+    pub(super) fn check_memory(&self) -> Result<(), RecordError> {
+        if self.data.memory_bytes() + self.other_memory_bytes > self.memory_bytes_max {
+            return Err(RecordError::NeedsTooMuchMemory);
+        }
+        Ok(())
     }
 
     /// Adds a user of the export, whose `id` is unique within `scope`, and returns their number. Returns `None` and
@@ -270,6 +285,7 @@ impl Workspace {
             self.note_person(heading, &self.name_of(person));
             Vec::new()
         });
+        self.charge_memory(jpeg.len());
         self.data.profiles.entry(person).or_default().jpeg = jpeg;
     }
 
@@ -432,7 +448,9 @@ impl Workspace {
         details.references.mentions = mentions.into_iter().take(MENTIONS_MAX).collect();
         details.references.files = files;
         if let Some(first) = thread.map(|key| (conversation, key)).filter(|first| !self.contents.contains_key(first)) {
-            self.early_replies.push((first, place.to_string()));
+            let place = place.to_string();
+            self.charge_memory(place.len());
+            self.early_replies.push((first, place));
         }
         self.contents.insert((conversation, key), content.finish());
         let reactions = self.reactions(conversation, reactions, place);
@@ -480,11 +498,11 @@ impl Workspace {
                 Err(omission) => omission,
             };
             self.data.changes.note(&omission.to_string(), format_args!("{name} in {place}"));
-            text.extend(["📎 ", name, " (not imported)\n"]);
+            text.extend([&named_placeholder(name), "\n"]);
         }
-        for (count, reason) in [(hidden, "hidden by Slack's free plan"), (deleted, "no longer in Slack")] {
+        for (count, kind) in [(hidden, Nameless::Hidden), (deleted, Nameless::Deleted)] {
             if count > 0 {
-                text.extend(["📎 ", &counted(count, "file"), " ", reason, "\n"]);
+                text.extend([&kind.placeholder(count), "\n"]);
             }
         }
         Ok(attached)

@@ -129,7 +129,7 @@ impl<C: Cluster> V2<C> {
                 let others = if is_member { Vec::new() } else { self.presence.watchers(user) };
                 (None, own.chain(others).collect())
             }
-            EffectKind::Room { conversation, ref room } if room.state == RoomState::Gone => {
+            EffectKind::Room { conversation, ref room, .. } if room.state == RoomState::Gone => {
                 (Some(conversation), self.by_user.values().flatten().copied().collect())
             }
             _ => return,
@@ -309,6 +309,11 @@ fn event(effect: &Effect, who: Identity, is_whole: bool) -> Event<'_> {
                     edited_ms,
                 })
             }
+            // No event carries attachments, so the client is told to pull the message.
+            Revision::Files => {
+                let revisions = vec![Revised { id, conversation }];
+                Event::Update(Changes { revisions, cursor: id, ..Changes::default() })
+            }
             Revision::Annotation { pinned, replies } => {
                 Event::Annotated(Annotated { id, conversation, number, pinned, replies })
             }
@@ -323,7 +328,7 @@ fn event(effect: &Effect, who: Identity, is_whole: bool) -> Event<'_> {
         EffectKind::RoomRead { conversation, read } => {
             Event::Mark(event::Moved { id, mark: Mark { conversation, user: who.user, delivered: 0, read } })
         }
-        EffectKind::Room { conversation, ref room } => {
+        EffectKind::Room { conversation, ref room, .. } => {
             Event::Room(RoomChanged { id, conversation, room: render::room(room) })
         }
         EffectKind::Person(ref person) => {

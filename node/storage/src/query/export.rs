@@ -3,6 +3,9 @@
 //! An export holds no id or number of its cluster. People and conversations are numbered from 1, in the order of their
 //! creation, and a position in a conversation counts the exported messages up to it.
 
+pub mod alarms;
+pub mod reports;
+
 use std::collections::BTreeMap;
 use std::io;
 
@@ -18,9 +21,12 @@ use serde::{Deserialize, Serialize};
 use wire::limits::VIEW_LIMIT_DEFAULT;
 use wire::v2::admin::Setting;
 use wire::v2::item::MENTION_ALL;
+use wire::v2::notify::QuietPeriod;
 use wire::v2::request::{Block, Hide, MarkUnread, Notify, Pin};
 use wire::v2::room::Role;
 
+use self::alarms::{AlarmLine, AttendanceLine};
+use self::reports::ReportLine;
 use super::timeline::COLUMNS;
 use super::{QueryError, StateReader};
 use crate::tables::rooms::{MEMBERSHIP, ROOM, membership_at, room_at};
@@ -28,7 +34,7 @@ use crate::tables::rows::{FLAGS, Prepared as _, credential_at, flags_at, sql, u6
 use crate::tables::{admin, files, imports, records, rooms};
 
 /// Version of the format. A release reads all versions up to its own.
-pub const FORMAT_VERSION: u32 = 1;
+pub const FORMAT_VERSION: u32 = 2;
 
 /// Names of the roles in an export.
 pub const ROLES: [(&str, Role); 5] = [
@@ -98,6 +104,9 @@ pub enum Line {
         text: String,
     },
     Member(MemberLine),
+    Alarm(AlarmLine),
+    Attendance(AttendanceLine),
+    Report(Box<ReportLine>),
     Policy {
         setting: String,
         value: u64,
@@ -113,6 +122,18 @@ pub enum Line {
     End {
         lines: u64,
     },
+}
+
+impl Line {
+    /// The contents and previews of the line's attached files.
+    pub fn blobs(&self) -> impl Iterator<Item = &BlobLine> {
+        let lists: [&[FileLine]; 2] = match self {
+            Line::Message(message) => [&message.files, &[]],
+            Line::Report(report) => [&report.files, &report.screenshots],
+            _ => [&[], &[]],
+        };
+        lists.into_iter().flatten().flat_map(FileLine::blobs)
+    }
 }
 
 /// A message that somebody has written.
@@ -158,6 +179,13 @@ pub struct FileLine {
     pub playback: Option<Playback>,
 }
 
+impl FileLine {
+    /// The content, and the preview if there is one.
+    pub fn blobs(&self) -> impl Iterator<Item = &BlobLine> {
+        [&self.content].into_iter().chain(&self.preview)
+    }
+}
+
 /// The bytes of an attachment or a preview, which are in a directory beside the export.
 #[derive(Serialize, Deserialize)]
 pub struct BlobLine {
@@ -195,6 +223,24 @@ pub struct PersonLine {
     pub promoted_ms: u64,
     #[serde(skip_serializing_if = "is_default")]
     pub deleted_ms: Option<u64>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub board: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub quiet_hours: Option<QuietHoursLine>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub directory_key: Option<String>,
+}
+
+/// The fields of a [`QuietPeriod`].
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[expect(missing_docs, reason = "the fields are specified with the format")]
+pub struct QuietHoursLine {
+    pub start: u64,
+    pub end: u64,
+    pub offset: u64,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub zone: u64,
 }
 
 impl PersonLine {
@@ -280,6 +326,8 @@ pub struct MemberLine {
     #[serde(skip_serializing_if = "is_default")]
     pub marked_by: u64,
     #[serde(skip_serializing_if = "is_default")]
+    pub unread_from: u64,
+    #[serde(skip_serializing_if = "is_default")]
     pub hidden: bool,
 }
 
@@ -313,6 +361,23 @@ impl StateReader {
     pub fn imported_room(&self, key: u64) -> Result<Option<(u64, Room)>, QueryError> {
         let Some(id) = self.imported(ImportKey::Room(key))? else { return Ok(None) };
         Ok(rooms::room(&self.connection, id)?.map(|(room, _)| (id, room)))
+    }
+
+    /// The message that an import has stored under this key, unless it was deleted since.
+    pub fn imported_message(&self, conversation: u64, key: u64) -> Result<Option<Message>, QueryError> {
+        let Some(number) = self.imported(ImportKey::Message { conversation, key })? else { return Ok(None) };
+        let query = format!("SELECT {COLUMNS} FROM messages WHERE conversation = ?1 AND number = ?2 AND {KEPT}");
+        Ok(self.connection.find_one(&query, [conversation, number].map(sql), |row| self.message_at(row, 0))?)
+    }
+
+    /// Whether an export would refer to an attached file.
+    pub fn has_attached_files(&self) -> Result<bool, QueryError> {
+        let query = format!(
+            "SELECT EXISTS (SELECT 1 FROM attachments WHERE report <> 0 OR EXISTS (SELECT 1 FROM messages
+                WHERE conversation = attachments.conversation AND number = attachments.number AND {KEPT}
+                    AND conversation NOT IN (SELECT id FROM rooms WHERE state = 2)))"
+        );
+        Ok(self.count(&query, [])? != 0)
     }
 
     /// Ids and user names of the members of a room.
@@ -351,6 +416,8 @@ impl StateReader {
         export.profiles(&mut emit)?;
         export.messages(self, &mut emit)?;
         export.members(&mut emit)?;
+        export.alarms(&mut emit)?;
+        export.reports(&mut emit)?;
         export.policy(&mut emit)?;
         Ok(write(&Line::End { lines })?)
     }
@@ -368,7 +435,8 @@ struct Export<'c> {
     users: Vec<u64>,
     /// Ids of the exported conversations and rooms, ascending.
     conversations: Vec<u64>,
-    /// Numbers of the exported messages of each conversation, and of deleted ones that they reply to, ascending.
+    /// Numbers of the exported messages of each conversation, ascending. They include the deleted messages to which
+    /// a reply, an alarm or a report refers.
     numbers: BTreeMap<u64, Vec<u64>>,
     /// The default room if nobody has used it. Every new cluster has one, so it is left out.
     unused_room: Option<u64>,
@@ -387,6 +455,8 @@ impl<'c> Export<'c> {
             "SELECT conversation, number FROM messages WHERE {KEPT}
              UNION SELECT conversation, reply_to FROM details JOIN messages USING (conversation, number)
                  WHERE {KEPT} AND reply_to <> 0
+             UNION SELECT room, number FROM alarms
+             UNION SELECT conversation, number FROM reports WHERE number <> 0
              ORDER BY 1, 2"
         );
         connection.find_all(&query, [], |row| {
@@ -428,10 +498,12 @@ impl<'c> Export<'c> {
     fn people(&self, emit: Emit<'_>) -> Result<(), ExportError> {
         let query = format!(
             "SELECT id, name, nickname, password_hash, view_limit, created_ms, deleted_ms, second_factor IS NOT NULL,
+                 bot AND id IN (SELECT user FROM boards CROSS JOIN devices ON devices.id = device),
+                 (SELECT key FROM directory_reservations WHERE user = users.id),
                  {FLAGS} FROM users ORDER BY id"
         );
         self.each(emit, &query, |row| {
-            let flags = flags_at(row, 8)?;
+            let flags = flags_at(row, 10)?;
             let deleted_ms = row.get::<_, Option<i64>>(6)?.map(i64::cast_unsigned);
             let is_live = deleted_ms.is_none();
             let has_second_factor: bool = row.get(7)?;
@@ -440,6 +512,8 @@ impl<'c> Export<'c> {
                 Some(StoredCredential::Unset) | None => None,
                 Some(credential) => Some(credential),
             };
+            let quiet = records::value(self.connection, u64_at(row, 0)?, QuietPeriod::TABLE, 0)?;
+            let QuietPeriod { start, end, offset, zone } = QuietPeriod::from_record(quiet);
             Ok(Some(Line::Person(PersonLine {
                 id: self.person_at(row, 0)?,
                 name: row.get(1)?,
@@ -453,6 +527,9 @@ impl<'c> Export<'c> {
                 reset_ms: if is_live { flags.reset_ms } else { 0 },
                 promoted_ms: if is_live { flags.promoted_ms } else { 0 },
                 deleted_ms,
+                board: is_live && row.get(8)?,
+                quiet_hours: (quiet != 0).then_some(QuietHoursLine { start, end, offset, zone }),
+                directory_key: row.get(9)?,
             })))
         })?;
         let query = format!(
@@ -525,7 +602,8 @@ impl<'c> Export<'c> {
     fn messages(&self, reader: &StateReader, emit: Emit<'_>) -> Result<(), ExportError> {
         let mut statement =
             self.connection.prepare(&format!("SELECT {COLUMNS} FROM messages NOT INDEXED WHERE {KEPT} ORDER BY id"))?;
-        let mut positions = BTreeMap::new();
+        // The position and the time of the last line of each conversation.
+        let mut latest = BTreeMap::new();
         for message in statement.query_map([], |row| reader.message_at(row, 0))? {
             let Message { conversation: id, number, sender, time_ms, text, notice, details, id: _, device: _, seq: _ } =
                 message?;
@@ -540,7 +618,7 @@ impl<'c> Export<'c> {
             let (conversation @ 1.., position) = (number_in(&self.conversations, id), self.position(id, number)) else {
                 continue;
             };
-            for _ in positions.insert(id, position).unwrap_or(0) + 1..position {
+            for _ in latest.insert(id, (position, time_ms)).map_or(0, |(previous, _)| previous) + 1..position {
                 emit(Line::Deleted { conversation, time_ms })?;
             }
             let person = |user| number_in(&self.users, user);
@@ -585,6 +663,14 @@ impl<'c> Export<'c> {
                     .connection
                     .find_all(query, params![sql(id), sql(number), emoji], |row| self.person_at(row, 0))?;
                 emit(Line::Reaction { conversation, message: position, emoji, people })?;
+            }
+        }
+
+        // An alarm or a report may refer to a deleted message that no other follows.
+        for (conversation, id) in (1..).zip(&self.conversations) {
+            let (position, time_ms) = latest.get(id).copied().unwrap_or_default();
+            for _ in position..self.position(*id, u64::MAX) {
+                emit(Line::Deleted { conversation, time_ms })?;
             }
         }
         Ok(())
@@ -638,6 +724,10 @@ impl<'c> Export<'c> {
                 muted_until_ms,
                 hidden: record(Hide::TABLE)? != 0,
                 marked_by: number_in(&self.users, record(MarkUnread::TABLE)?),
+                // If that message is gone, the mark begins at the next.
+                unread_from: record(MarkUnread::FROM_TABLE)?
+                    .checked_sub(1)
+                    .map_or(0, |last| self.position(id, last) + 1),
             };
             Ok((conversation != 0).then_some(Line::Member(line)))
         };

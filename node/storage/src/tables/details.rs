@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use chat_state::file::Attachment;
 use chat_state::message::{Details, Reaction, References};
 use rusqlite::{Connection, Row, params};
 use serde::Serialize;
@@ -78,6 +79,22 @@ pub(crate) fn edit(
          ON CONFLICT DO UPDATE SET mentions = ?3, edited_ms = ?4, edited = ?5, changed = ?5",
         params![sql(conversation), sql(number), encode(mentions), sql(time_ms.max(1)), sql(changed)],
     )
+}
+
+/// Gives a message more files. The column `edited` makes the search index read its new text.
+pub(crate) fn set_files(
+    connection: &Connection,
+    (conversation, number): Key,
+    sender: u64,
+    files: &[Attachment],
+    changed: u64,
+) -> rusqlite::Result<()> {
+    connection.write(
+        "INSERT INTO details (conversation, number, files, edited, changed) VALUES (?1, ?2, ?3, ?4, ?4)
+         ON CONFLICT DO UPDATE SET files = ?3, edited = ?4, changed = ?4",
+        params![sql(conversation), sql(number), encode(files), sql(changed)],
+    )?;
+    super::files::attach(connection, [conversation, number, 0, sender], files)
 }
 
 pub(crate) fn annotate(

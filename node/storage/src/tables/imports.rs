@@ -51,6 +51,8 @@ fn columns(key: ImportKey) -> [u64; 3] {
         ImportKey::Published(id) => [7, id, 0],
         ImportKey::AppendedAfter(id) => [8, id, 0],
         ImportKey::AppendedUpto(id) => [9, id, 0],
+        ImportKey::LacksPicture(user) => [10, 0, user],
+        ImportKey::Reaction { conversation, key } => [11, conversation, key],
     }
 }
 

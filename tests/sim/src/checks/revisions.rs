@@ -86,6 +86,12 @@ impl Versions {
                 ensure!(is_new && users.len() as u64 == count, "a reaction counts its users: {row:?} gives {users:?}");
                 reactions.retain(|_, users| !users.is_empty());
             }
+            Row::LateFiles { position, ref text, ref files, changed } => {
+                let version = self.revise(position, changed)?;
+                ensure!(files.starts_with(&version.references.files), "an import takes no file away: {row:?}");
+                version.text.clone_from(text);
+                version.references.files.clone_from(files);
+            }
             Row::Annotation { position, pinned, replies, changed } => {
                 let version = self.revise(position, changed)?;
                 (version.pinned, version.replies) = (pinned, replies);

@@ -223,6 +223,13 @@ impl Rooms {
             }
             Row::Edit { position, .. } => self.check_revision(position, None)?,
             Row::Reaction { position, user, .. } => self.check_revision(position, Some(user))?,
+            Row::LateFiles { position: (conversation, number), .. } => {
+                ensure!(has_import(group), "only an import adds files to a message: {row:?}");
+                let Some(room) = self.all.get(&conversation) else { return Ok(()) };
+                let is_deleted =
+                    room.row.state == RoomState::Gone || room.messages[number as usize - 1].deleted.is_some();
+                ensure!(!is_deleted, "an import brings back no file of a deleted message: {row:?}");
+            }
             Row::Deletion { conversation, number, changed } => {
                 let Some(room) = self.all.get_mut(&conversation) else { return Ok(()) };
                 room.messages[number as usize - 1].deleted = Some(changed);

@@ -2,6 +2,7 @@
 
 use chat_state::admin::{AuditRow, Flags, Invitation, InvitationFilter, Subject};
 use chat_state::alarm::{Alarm, Attendance};
+use chat_state::file::Attachment;
 use chat_state::message::References;
 use chat_state::op::Tagged;
 use chat_state::room::{Membership, Room};
@@ -132,6 +133,7 @@ pub(crate) enum Row {
     Edit { position: Position, text: String, mentions: Vec<u64>, changed: u64 },
     Reaction { position: Position, user: u64, emoji: String, is_on: bool, count: u64, changed: u64 },
     Annotation { position: Position, pinned: bool, replies: u64, changed: u64 },
+    LateFiles { position: Position, text: String, files: Vec<Attachment>, changed: u64 },
     Profile { id: u64 },
     Expiry { conversation: u64, upto: u64 },
     Policy { setting: Setting, value: u64 },
@@ -210,6 +212,9 @@ impl Row {
             }
             Change::MessageAnnotated { conversation, number, pinned, replies, changed } => {
                 Row::Annotation { position: (conversation, number), pinned, replies, changed }
+            }
+            Change::FilesAttached { conversation, number, text, files, changed, .. } => {
+                Row::LateFiles { position: (conversation, number), text: text.into(), files: files.into(), changed }
             }
             Change::ProfileSet { id, .. } => Row::Profile { id },
             Change::MessagesExpired { conversation, upto, .. } => Row::Expiry { conversation, upto },

@@ -151,7 +151,7 @@ fn answers_are_all_counted_and_send_no_frame_to_other_members() {
 }
 
 #[test]
-fn restore_keeps_the_alarm_and_its_answers_and_an_import_keeps_only_the_mode() {
+fn restore_and_import_keep_the_alarm_and_its_answers() {
     let old = Cluster::start(1);
     let run = |node: &Node, words: &[&str]| json_answer(&node.cli(&[words, &["--json"]].concat())).unwrap();
     let School { mut root, mut pupils, room } = School::new(&old.nodes[0], 1);
@@ -173,9 +173,14 @@ fn restore_keeps_the_alarm_and_its_answers_and_an_import_keeps_only_the_mode() {
     let imported = Cluster::start(1);
     run(&imported.nodes[0], &["import", &export, "--from", "samira", "--yes"]);
     let mut root = log_in(&imported.nodes[0], "root");
-    let settings = expect_reply!(Conversations(page) => page.conversations[0].room.map(|it| (it.alarm_mode, it.alarm)));
-    let settings = root.ask(Request::Conversations(Page::default()), settings).unwrap();
-    assert_eq!(settings, Some((AlarmMode::RollCall.number(), None)));
+    let room = root.ask(
+        Request::Conversations(Page::default()),
+        expect_reply!(Conversations(page) => page.conversations[0].conversation),
+    );
+    let room = room.unwrap();
+    assert_eq!(alarms::latest(&mut root, room).unwrap(), alarm);
+    assert_eq!(alarms::roll_call(&mut root, room).unwrap().needs_help, 1);
+    alarms::end(&mut root, room, number).unwrap();
 }
 
 #[test]

@@ -25,7 +25,7 @@ use crate::rule::{Context, Rejection, RuleResult, require};
 use crate::state::{Change, Revocation, Rows, State};
 
 /// Name of a device that an administrator has added. Tied to the cluster version.
-const DEVICE_NAME: &str = "board";
+pub(crate) const DEVICE_NAME: &str = "board";
 
 /// What the cluster knows of a board's key.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -22,8 +22,8 @@ use crate::rule::{Context, Rejection, RuleResult, refuse, require};
 use crate::state::{Change, Lookup, Rows, State};
 
 // Records reach only their owner's devices. So an answer silences those, and causes no work for the other members.
-pub(super) const ANSWERS: Table = Table::new(AnswerRecord::TABLE);
-pub(super) const ANSWERED_BY: Table = Table::new(AnswerRecord::BY_TABLE);
+pub(crate) const ANSWERS: Table = Table::new(AnswerRecord::TABLE);
+pub(crate) const ANSWERED_BY: Table = Table::new(AnswerRecord::BY_TABLE);
 
 /// Answers an open alarm of a room. In a roll call, a later answer replaces an earlier one.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]

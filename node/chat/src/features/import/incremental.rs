@@ -5,6 +5,7 @@
 //! have deleted.
 
 use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
 use wire::limits::{REACTIONS_MAX, ROOM_MEMBERS_MAX};
 
 use super::{Importer, Positions, Step, is_valid_message};
@@ -19,7 +20,7 @@ use crate::state::{Change, Lookup as _, Rows as _, State};
 pub const POST_REACTIONS_MAX: usize = ROOM_MEMBERS_MAX as usize;
 
 /// An imported message that later imports can recognise by its key. If an earlier import has added the message, only
-/// its reactions are added.
+/// its new reactions are added.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Post<'a> {
     /// Identifies the message within its conversation. The key is the same in every export of the source.
@@ -48,6 +49,12 @@ impl Post<'_> {
             && reaction_count <= POST_REACTIONS_MAX
             && self.reactions.iter().all(|&(emoji, _)| is_valid_emoji(emoji))
     }
+}
+
+/// Identifies a reaction within its conversation. Clusters store it, so the way in which it is derived must never change.
+fn reaction_key(number: u64, user: u64, emoji: &str) -> u64 {
+    let digest = Sha256::new().chain_update(number.to_be_bytes()).chain_update(user.to_be_bytes()).chain_update(emoji);
+    u64::from_be_bytes(*digest.finalize().first_chunk().expect("a digest has 32 bytes"))
 }
 
 impl<S: State> Importer<'_, S> {
@@ -97,7 +104,9 @@ impl<S: State> Importer<'_, S> {
         };
 
         for (emoji, user) in reactions {
-            if self.is_live(user)? {
+            // The person may have removed a reaction that an earlier import has added.
+            let key = ImportKey::Reaction { conversation, key: reaction_key(number, user, emoji) };
+            if self.is_live(user)? && (!self.at.has_0_3_rules() || self.is_first(key, 1)?) {
                 self.add_reaction(conversation, number, user, emoji)?;
             }
         }

@@ -5,12 +5,15 @@
 //!
 //! [`Item::Begin`] reserves a range of user ids and one of conversation ids. All other items refer to people and
 //! conversations by their number in those ranges, from 1, so an import cannot touch anything that it did not create,
-//! unless it continues an earlier one ([`incremental`]).
+//! unless it continues an earlier one ([`incremental`], [`late`]).
 //!
 //! Nothing is pushed to imported people, and nobody writes between imported messages: a room is private and archived
 //! until [`Item::Publish`], and an account has no password until [`Item::Activate`]. The importer sends those last.
 
+mod alarms;
 pub mod incremental;
+pub mod late;
+pub mod reports;
 
 use std::sync::Arc;
 
@@ -29,25 +32,28 @@ use super::accounts::change_flags;
 use super::annotations::annotate;
 use super::audit;
 use super::blocks::BLOCKS;
-use super::notifications::CHOICES;
-use super::pins::{HIDDEN, PINS, UNREAD};
+use super::devices::{AddDevice, log_out};
+use super::notifications::{CHOICES, QUIET_HOURS};
+use super::pins::{HIDDEN, PINS, UNREAD, UNREAD_FROM};
 use super::profiles;
 use super::revisions::{React, are_valid_mentions};
 use super::rooms::settings::Settings;
 use super::signup::Signup;
 use crate::admin::{ImportKey, ImportProgress, InvitationFilter, Subject};
-use crate::alarm::AlarmSettings;
+use crate::alarm::{Alarm, AlarmSettings, Attendance};
 use crate::credential::StoredCredential;
+use crate::features::admin::boards;
 use crate::features::admin::calls::set_meeting_url;
 use crate::features::alarm_lifecycle;
 use crate::file::Attachment;
 use crate::message::{Details, Message, References};
 use crate::op::{Cost, Op};
+use crate::records::Table;
 use crate::resolve::free_id;
 use crate::room::{Membership, Retention, Room, RoomState, Webhook, WebhookFilter};
 use crate::rule::name_is_bounded;
 use crate::rule::{Context, Rejection, RuleResult, change_number, require};
-use crate::state::{Change, Lookup, Rows, State};
+use crate::state::{Change, Lookup, Revocation, Rows, State};
 
 /// Most items in one [`Import`]. It bounds the time for which one command delays all other writes.
 pub const ITEMS_MAX: usize = 2048;
@@ -232,7 +238,7 @@ pub enum Item<'a> {
         /// Number of its creator.
         by: u64,
     },
-    /// Makes a room an alarm room. No imported message raises an alarm.
+    /// Makes a room an alarm room. No imported message raises a new alarm.
     Alarms {
         /// Number of the room.
         conversation: u64,
@@ -241,6 +247,60 @@ pub enum Item<'a> {
     },
     /// Sets the meeting URL, unless the cluster had accounts before the import.
     MeetingUrl(&'a str),
+    /// Gives a person quiet hours.
+    QuietHours {
+        /// Number of the person.
+        person: u64,
+        /// Result of [`QuietPeriod::value`](wire::v2::notify::QuietPeriod::value).
+        value: u64,
+    },
+    /// Says where a member's mark as unread begins.
+    UnreadFrom {
+        /// Number of the conversation or room.
+        conversation: u64,
+        /// Number of the person.
+        person: u64,
+        /// Position of the first message that counts as unread.
+        number: u64,
+    },
+    /// Makes a bot a board that waits for a new key. Its former key names the other cluster, so it cannot work here.
+    Board {
+        /// Number of the bot.
+        person: u64,
+        /// Id for the device that stands for the former key. It must not be 0.
+        device: u64,
+    },
+    /// Adds an open report.
+    Report(Box<reports::OpenReport>),
+    /// Adds a person to a roll call, before its [`Item::Alarm`].
+    Attendance {
+        /// Number of the room.
+        conversation: u64,
+        /// Position of the alarm's message.
+        number: u64,
+        /// Number of the person.
+        person: u64,
+        /// The person's line, with the number of a person as `by`.
+        attendance: Attendance,
+    },
+    /// Adds an alarm, after the room's members and its earlier alarms.
+    Alarm {
+        /// Number of the room.
+        conversation: u64,
+        /// The alarm, with numbers of people, and a position as `number`. Its id is ignored.
+        alarm: Alarm,
+        /// Whether it is the one that the room shows.
+        is_latest: bool,
+    },
+    /// Adds the files that an earlier import lacked to one of its messages, unless that was deleted or has changed.
+    LateFiles(late::LateFiles),
+    /// Gives an account the picture that an earlier import lacked.
+    LatePicture {
+        /// Id of the account.
+        user: u64,
+        /// The picture.
+        jpeg: &'a [u8],
+    },
 }
 
 /// Content of [`Item::Member`].
@@ -379,8 +439,13 @@ impl Item<'_> {
             Item::RevokedWebhook { person, by } => by < person,
             Item::Member(_) | Item::PersonKey { .. } | Item::RoomKey { .. } | Item::Alarms { .. } => true,
             Item::Post(ref post) => post.validate(),
+            Item::QuietHours { .. } | Item::UnreadFrom { .. } | Item::Attendance { .. } => true,
+            Item::Board { device, .. } => device != 0,
+            Item::Report(ref report) => report.validate(),
+            Item::Alarm { alarm, .. } => alarm.time_ms.max(alarm.end.map_or(0, |end| end.time_ms)) <= TIME_MS_MAX,
+            Item::LateFiles(ref late) => late.validate(),
             Item::Profile { jpeg, status, .. } => jpeg.len() <= AVATAR_BYTES_MAX && profiles::is_valid_status(status),
-            Item::RoomPicture { jpeg, .. } => jpeg.len() <= AVATAR_BYTES_MAX,
+            Item::RoomPicture { jpeg, .. } | Item::LatePicture { jpeg, .. } => jpeg.len() <= AVATAR_BYTES_MAX,
             Item::Block { person, blocked } => person != blocked,
             Item::Publish { settings, days, .. } => settings.validate() && Setting::MessageDays.accepts(days),
             Item::Organisation(name) => name_is_bounded(name),
@@ -396,13 +461,19 @@ impl Item<'_> {
 fn is_valid_message(message: &Message, hashes: usize) -> bool {
     let References { mentions, files, .. } = &message.details.references;
     let text_bytes = if message.sender == 0 { 0..=TOPIC_BYTES_MAX } else { 1..=MESSAGE_TEXT_BYTES_MAX };
-    let blobs = || files.iter().flat_map(Attachment::blobs);
     text_bytes.contains(&message.text.len())
         && (message.sender == 0 || message.notice.is_none())
         && message.time_ms.max(message.details.edited_ms) <= TIME_MS_MAX
         && are_valid_mentions(mentions)
-        && files.len() <= ATTACHMENTS_MAX
-        && files.iter().all(Attachment::is_bounded)
+        && are_valid_files(&[files], hashes)
+}
+
+/// Whether each of the `lists` fits a message, and there are as many `hashes` as blobs in all of them.
+fn are_valid_files(lists: &[&[Attachment]], hashes: usize) -> bool {
+    let files = || lists.iter().copied().flatten();
+    let blobs = || files().flat_map(Attachment::blobs);
+    lists.iter().all(|list| list.len() <= ATTACHMENTS_MAX)
+        && files().all(Attachment::is_bounded)
         && blobs().count() == hashes
         && blobs().all(|blob| (1..=POLICY_MB_MAX << 20).contains(&blob.size))
 }
@@ -539,8 +610,24 @@ impl<S: State> Importer<'_, S> {
                 Ok(())
             }
             Item::Profile { person, jpeg, status } => {
-                Ok(profiles::set_profile(self.state, self.user(person)?, Some(jpeg), Some(status))?)
+                let user = self.user(person)?;
+                if self.at.has_0_3_rules() && jpeg.is_empty() {
+                    self.remember(ImportKey::LacksPicture(user), 1)?;
+                }
+                Ok(profiles::set_profile(self.state, user, Some(jpeg), Some(status))?)
             }
+            Item::QuietHours { person, value } => self.put_record(QUIET_HOURS, person, 0, value),
+            Item::UnreadFrom { conversation, person, number } => {
+                self.put_record(UNREAD_FROM, person, self.conversation_id(conversation)?, number)
+            }
+            Item::Board { person, device } => self.add_board(person, device),
+            Item::Report(ref report) => self.add_report(report),
+            Item::Attendance { conversation, number, person, attendance } => {
+                self.add_attendance(conversation, number, person, attendance)
+            }
+            Item::Alarm { conversation, alarm, is_latest } => self.add_alarm(conversation, alarm, is_latest),
+            Item::LateFiles(ref late) => self.attach_late(late),
+            Item::LatePicture { user, jpeg } => self.set_late_picture(user, jpeg),
             Item::RoomPicture { conversation, jpeg } => {
                 let id = self.conversation_id(conversation)?;
                 Ok(profiles::set_room_picture(self.state, id, &*self.room(id)?, jpeg)?)
@@ -579,6 +666,11 @@ impl<S: State> Importer<'_, S> {
     fn user(&self, person: u64) -> Step<S, u64> {
         let id = self.user_id(person)?;
         require(self.state.user(id)?.is_some(), Refusal::NoSuchUser).map(|()| id)
+    }
+
+    /// Like [`Importer::user`], for a field in which 0 stands for nobody.
+    fn user_or_nobody(&self, person: u64) -> Step<S, u64> {
+        if person == 0 { Ok(0) } else { self.user(person) }
     }
 
     fn is_live(&self, user: u64) -> Step<S, bool> {
@@ -633,6 +725,36 @@ impl<S: State> Importer<'_, S> {
         Ok(())
     }
 
+    fn put_record(&mut self, table: Table, person: u64, key: u64, value: u64) -> Step<S> {
+        let user = self.user(person)?;
+        if self.is_live(user)? {
+            table.put(self.state, user, key, value)?;
+        }
+        Ok(())
+    }
+
+    fn add_board(&mut self, person: u64, device: u64) -> Step<S> {
+        let user = self.user(person)?;
+        let is_live_bot = self.state.user(user)?.is_some_and(|account| account.live && account.flags.bot);
+        if is_live_bot && self.state.device(device)?.is_none() && self.state.position(device)?.is_none() {
+            AddDevice { device, name: boards::DEVICE_NAME, token_hash: None }.add(self.state, self.at, user)?;
+            self.write(&Change::BoardDeclared { device })?;
+            log_out(self.state, self.at, user, device, Revocation::BotTokenChanged)?;
+        }
+        Ok(())
+    }
+
+    /// Adds a row for each blob of `files`, and puts its id into the blob.
+    fn store_files(&mut self, files: &mut [Attachment], hashes: &[[u8; 32]], owner: u64, time_ms: u64) -> Step<S> {
+        for (blob, sha256) in files.iter_mut().flat_map(Attachment::blobs_mut).zip(hashes) {
+            let id = change_number(self.state);
+            self.write(&Change::FileBegun { id, owner, key: id, size: blob.size, sha256, time_ms })?;
+            self.write(&Change::FileStored(id))?;
+            blob.file = id;
+        }
+        Ok(())
+    }
+
     fn add_reaction(&mut self, conversation: u64, number: u64, user: u64, emoji: &str) -> Step<S> {
         if self.state.sender(conversation, number)?.is_some_and(|sender| sender != 0)
             && let Err(Rejection::Failed(error)) =
@@ -677,12 +799,7 @@ impl<S: State> Importer<'_, S> {
 
         let References { reply_to, mentions, mut files, forwarded } = references;
         require(reply_to < number, Refusal::Malformed)?;
-        for (blob, sha256) in files.iter_mut().flat_map(Attachment::blobs_mut).zip(hashes) {
-            let id = change_number(self.state);
-            self.write(&Change::FileBegun { id, owner: sender, key: id, size: blob.size, sha256, time_ms })?;
-            self.write(&Change::FileStored(id))?;
-            blob.file = id;
-        }
+        self.store_files(&mut files, hashes, sender, time_ms)?;
         // No device has written it, so none may take it for its own write.
         let id = change_number(self.state);
         let writer = Writer { device: 0, epoch: 0 };
@@ -748,7 +865,8 @@ impl<S: State> Importer<'_, S> {
     fn add_member(&mut self, id: u64, user: u64, mut membership: Membership) -> Step<S> {
         let room = self.room(id)?;
         // Others can add an imported person to rooms meanwhile. A refusal would keep the import from ever finishing.
-        let is_full = room.size >= ROOM_MEMBERS_MAX || self.state.rooms_of(user)?.len() as u64 >= ROOMS_PER_USER_MAX;
+        let rooms_max = if self.at.has_0_3_rules() { ROOMS_PER_USER_MAX } else { wire::limits::ROOMS_BY_OTHERS_MAX };
+        let is_full = room.size >= ROOM_MEMBERS_MAX || self.state.rooms_of(user)?.len() as u64 >= rooms_max;
         if self.state.membership(id, user)?.is_some() || (is_full && membership.role.is_member()) {
             return Ok(());
         }

@@ -21,15 +21,16 @@ use wire::v2::admin::Setting;
 use wire::v2::room::Role;
 
 use self::settings::{DefaultLevels, Permissions};
+use super::record;
 use super::workspace::{
-    Draft, DraftFile, EVENTS_OMITTED, Export, FileOmission, JSON_BYTES_MAX, MemberSettings, NO_TIME, Standing,
-    Unlisted, Workspace, first_text,
+    Draft, DraftFile, EVENTS_OMITTED, Export, FileOmission, MemberSettings, NO_TIME, Standing, Unlisted, Workspace,
+    first_text,
 };
 use crate::import_export::archive::Archive;
 use crate::import_export::attachments::Source;
 use crate::import_export::dataset::printable;
 use crate::import_export::keys::{Identity, author_offset_us, group_chat_id};
-use crate::import_export::logins::{SourceLogin, UnmarkedFactors};
+use crate::import_export::logins::{DIRECTORY_KEY_BYTES_MAX, SourceLogin, UnmarkedFactors};
 use crate::import_export::malformed::{Malformed, Problem, RecordError};
 use crate::slack::emoji::replace_names;
 use crate::slack::payload::{Message, items, text_of};
@@ -47,8 +48,15 @@ const MEDIA_TYPES: [(&str, &str); 8] = [
     (".wav", "audio/wav"),
 ];
 
-/// Longest key, in bytes, under which the cluster reserves an account for a person of the LDAP directory.
-const DIRECTORY_KEY_BYTES_MAX: usize = 256;
+/// Longest line in bytes. A line holds a whole thread.
+const LINE_BYTES_MAX: usize = 16 << 20;
+
+/// The keys of a channel that [`Reader::add_room`] reads.
+const CHANNEL_KEYS: [&str; 8] = ["team", "name", "display_name", "type", "scheme", "header", "purpose", "deleted_at"];
+
+/// Bytes of memory that a [`Channel`] takes besides its texts, and each of its members.
+const CHANNEL_MEMORY_BYTES: usize = 1024;
+const MEMBER_MEMORY_BYTES: usize = 256;
 
 /// Reads and validates the Mattermost export at `path`. `now_ms` is the time of the import, in milliseconds since 1970.
 pub(in crate::import_export) fn read(path: &Path, now_ms: u64) -> Result<Export, Malformed> {
@@ -70,18 +78,24 @@ pub(in crate::import_export) fn read(path: &Path, now_ms: u64) -> Result<Export,
         let place = format!("line {number}");
         let mut line = Vec::new();
         let malformed = |problem: Problem| Malformed::at(format_args!("{main}, {place}"), problem);
-        (&mut input).take(JSON_BYTES_MAX).read_until(b'\n', &mut line).map_err(|error| malformed(error.into()))?;
+        let mut bounded = (&mut input).take(LINE_BYTES_MAX as u64 + 1);
+        bounded.read_until(b'\n', &mut line).map_err(|error| malformed(error.into()))?;
+        if line.len() > LINE_BYTES_MAX {
+            return Err(malformed(RecordError::TooLarge { bytes_max: LINE_BYTES_MAX }.into()));
+        }
         reader.workspace.digest.update(&line);
         match line.trim_ascii() {
             [] if number > 1 && line.is_empty() => break,
             [] if number > 1 => continue,
             _ => {}
         }
+        record::check_values(&line).map_err(|error| malformed(error.into()))?;
         let line: Value = serde_json::from_slice(&line).map_err(|error| malformed(error.into()))?;
         if number == 1 && (line["type"] != "version" || line["version"] != 1) {
             return Err(malformed(RecordError::NotMattermost.into()));
         }
         reader.add_line(&line, &place).map_err(|error| malformed(error.into()))?;
+        reader.workspace.check_memory().map_err(|error| malformed(error.into()))?;
     }
     drop(input);
     reader.add_rooms();
@@ -151,6 +165,15 @@ fn channel_id(team: &Value, name: &Value) -> String {
     format!("{}/{}", text_of(team), text_of(name))
 }
 
+/// Copies the texts and numbers under [`CHANNEL_KEYS`]. Anything else could take a hundred times the memory of its JSON.
+fn channel_fields(channel: &Value) -> Value {
+    let fields = CHANNEL_KEYS.into_iter().map(|key| (key, &channel[key]));
+    fields
+        .filter(|(_, value)| value.is_string() || value.is_number())
+        .map(|(key, value)| (key, value.clone()))
+        .collect()
+}
+
 #[derive(Default)]
 struct Team {
     display_name: String,
@@ -204,7 +227,9 @@ impl Reader {
                     self.add_second_entry(&id, content);
                     return Ok(());
                 }
-                let channel = Channel { line: content.clone(), roles: BTreeMap::new(), settings: BTreeMap::new() };
+                self.workspace.charge_memory(CHANNEL_MEMORY_BYTES);
+                let channel =
+                    Channel { line: channel_fields(content), roles: BTreeMap::new(), settings: BTreeMap::new() };
                 self.channels.insert(id, channel);
             }
             "user" | "bot" => self.add_user(content, kind == "bot"),
@@ -242,7 +267,7 @@ impl Reader {
             && line["type"] != "O"
             && channel.line["type"] == "O"
         {
-            channel.line = line.clone();
+            channel.line = channel_fields(line);
         }
     }
 
@@ -338,6 +363,7 @@ impl Reader {
             };
             let role = if has_role(membership, "channel_admin") { Role::Moderator } else { Role::Member };
             channel.roles.insert(person, role);
+            self.workspace.charge_memory(MEMBER_MEMORY_BYTES);
             channel.settings.insert(person, settings::in_channel(membership, self.default_levels[&person]));
         }
     }

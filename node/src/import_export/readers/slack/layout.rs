@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
+use sha2::Sha256;
 
 use super::json;
 use super::post::is_event;
@@ -117,8 +118,9 @@ pub(super) fn report_unread_files(archive: &mut Archive, workspace: &mut Workspa
 /// Passes each object of the JSON list in the file at `path` to `visit`. Returns `false` if the file is not such a list,
 /// which is no reason to refuse an export that does not need it.
 fn visit_objects(archive: &mut Archive, path: &str, mut visit: impl FnMut(&Value)) -> bool {
-    let Ok(bytes) = json::read(archive, path) else { return false };
-    let parsed = json::for_each(&bytes, |element| {
+    let Ok(input) = archive.read(path) else { return false };
+    // These files are no part of the import, and so none of its digest.
+    let parsed = json::for_each(input, &mut Sha256::default(), |element| {
         if element.is_object() {
             visit(element);
         }

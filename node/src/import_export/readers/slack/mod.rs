@@ -186,11 +186,15 @@ impl Reader {
         if !archive.has(name) {
             return Ok(());
         }
-        let bytes = json::read(archive, name)?;
-        self.workspace.digest.update(name);
-        self.workspace.digest.update(&bytes);
+        let input = archive.read(name).map_err(|error| Malformed::at(name, error))?;
         self.workspace.attachments.used.insert(name.to_owned());
-        json::for_each(&bytes, |element| visit(self, element)).map_err(|error| Malformed::at(name, error))
+        let mut digest = self.workspace.digest.clone().chain_update(name);
+        let parsed = json::for_each(input, &mut digest, |element| {
+            visit(self, element)?;
+            self.workspace.check_memory()
+        });
+        self.workspace.digest = digest;
+        parsed.map_err(|error| Malformed::at(name, error))
     }
 
     /// Adds the users of all lists. A person who is in several gets one account, from the first.

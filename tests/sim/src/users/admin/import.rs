@@ -2,7 +2,7 @@
 //!
 //! The first one precedes the faults, and creates the account of two devices. The second one is sent during the faults,
 //! in small batches to any node, some of them twice. In half of the runs it is a later export of the first one's source,
-//! whose messages must still be stored only once.
+//! whose messages must still be stored only once. After it, operators offer late files for the messages of the first one.
 
 use std::sync::Mutex;
 
@@ -12,8 +12,10 @@ use chat_state::features::Signup;
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::import::Member;
 use chat_state::features::import::incremental::Post;
+use chat_state::features::import::late::{LateFiles, text_digest};
 use chat_state::features::import::{Import, Item};
 use chat_state::features::rooms::settings::Settings;
+use chat_state::file::{Attachment, Blob};
 use chat_state::message::Message;
 use chat_state::state::NameKeys;
 use contract::client::password;
@@ -28,7 +30,7 @@ use crate::run_outcome::{count, lock};
 use crate::servers::Server;
 use crate::users::workload::PEOPLE;
 use crate::users::workload::password_of;
-use crate::watch::messages;
+use crate::watch::{self, messages};
 
 /// Name of the imported rooms.
 pub(super) const ROOM: &str = "archive";
@@ -75,13 +77,54 @@ pub(super) fn resume(server: &Server, rng: &mut Rng) -> Result<()> {
     };
     let (source, done) = lock(&UNDER_WAY).get_or_insert_with(start).clone();
     if done == usize::MAX {
-        return Ok(());
+        return offer_late_files(server, rng);
     }
     let from = done.saturating_sub(rng.usize(..4));
     let until = from + rng.usize(4..20);
     let is_last = source.send(server, from, until)?;
     count("imports finished during faults", usize::from(is_last));
     *lock(&UNDER_WAY) = Some((source, if is_last { usize::MAX } else { until }));
+    Ok(())
+}
+
+/// Sends the late files of one message in the room of the first import.
+///
+/// The oracle of files knows only uploads, so a message that may still exist gets an empty list, which revises it all the
+/// same. A deleted one is offered a real file, which must leave no trace.
+fn offer_late_files(server: &Server, rng: &mut Rng) -> Result<()> {
+    let Some(Source { texts: [texts, _], .. }) = lock(&FIRST).clone() else { return Ok(()) };
+    let key = rng.usize(..texts.len());
+    let text = texts[key].clone();
+    let found = watch::rooms().all.iter().find_map(|(&id, room)| {
+        let message = room.messages.iter().find(|message| message.text == text && !message.references.forwarded)?;
+        Some((id, message.deleted.is_some()))
+    });
+    let Some((conversation, is_deleted)) = found else { return Ok(()) };
+
+    let former_text = text_digest(&text);
+    let mut late =
+        LateFiles { conversation, key: key as u64, former_text, text, files: Vec::new(), hashes: Vec::new() };
+    if is_deleted {
+        late.hashes.push(former_text);
+        late.files.push(Attachment {
+            name: "late".into(),
+            media_type: String::new(),
+            content: Blob { file: 0, size: 1 },
+            preview: None,
+            width: 0,
+            height: 0,
+            description: String::new(),
+            playback: None,
+        });
+    }
+    let items = vec![Item::Begin { people: 0, conversations: 0, items: 2 }, Item::LateFiles(late)];
+    send_batch(server, &Import { digest: code_digest(&rng.u64(..).to_string()), position: 0, items })
+}
+
+fn send_batch(server: &Server, batch: &Import<'_>) -> Result<()> {
+    let batch = BASE64.encode(&postcard::to_vec(batch)?);
+    let answer = server.ask(serde_json::json!({ "command": "import", "batch": batch }))?;
+    ensure!(answer["refused"].is_null(), "to an import: {answer}");
     Ok(())
 }
 
@@ -114,9 +157,7 @@ impl Source {
         let all = self.items(&keys);
         let items = all[from..until.min(all.len())].to_vec();
         let batch = Import { digest: code_digest(&self.people[self.people.len() - 1].0), position: from as u64, items };
-        let batch = BASE64.encode(&postcard::to_vec(&batch)?);
-        let answer = server.ask(serde_json::json!({ "command": "import", "batch": batch }))?;
-        ensure!(answer["refused"].is_null(), "to an import: {answer}");
+        send_batch(server, &batch)?;
         Ok(until >= all.len())
     }
 
