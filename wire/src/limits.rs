@@ -177,13 +177,22 @@ pub const ADDRESS_BYTES_MAX: usize = 253 + 6;
 /// Milliseconds for which a person is shown as typing after one `typing` event.
 pub const TYPING_TTL_MS: u64 = 6_000;
 
-// ---- rooms. The state machine uses the first four, so changing one needs a new cluster version ---------------
+// ---- rooms. The state machine uses the first six, so changing one needs a new cluster version ---------------
 
 /// Members of one room. A message then reaches all of them within tens of milliseconds.
 pub const ROOM_MEMBERS_MAX: u64 = 5_000;
 
 /// Rooms that one user is a member of. Each sync reads one row for each.
-pub const ROOMS_PER_USER_MAX: u64 = 500;
+///
+/// Only administrators and alarm rooms can take a user this far, so nobody can be kept out of an alarm room.
+pub const ROOMS_PER_USER_MAX: u64 = 600;
+
+/// Rooms up to which a user can create or join one.
+pub const ROOMS_BY_CHOICE_MAX: u64 = 550;
+
+/// Rooms up to which other people can add a user to one. It is the lowest limit, so they cannot use up the user's own
+/// choice.
+pub const ROOMS_BY_OTHERS_MAX: u64 = 500;
 
 /// Members up to which changes of membership are announced, with a notice and the new size. In a larger room they
 /// would drown the messages.

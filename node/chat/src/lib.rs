@@ -39,6 +39,7 @@
 // A wildcard arm would give a new command, change or credential a silent default.
 #![deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
 
+pub mod account_names;
 pub mod admin;
 pub mod alarm;
 pub mod alert;

@@ -1,5 +1,7 @@
 //! The rows of rooms (docs/adr/0048). They enter the state hash, so their fields never change after a release.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use wire::v2::room::{Act, Role};
 
@@ -33,6 +35,9 @@ pub struct Room {
     /// Alarm settings and the latest alarm. Other rooms are hashed without this field, as release 0.1.0 hashes them.
     #[serde(skip_serializing_if = "Alarms::is_unused")]
     pub alarms: Alarms,
+    /// Who has chosen the name, the topic and the picture. Entries of releases before 0.3.0 record nobody.
+    #[serde(skip_serializing_if = "Authors::is_unknown")]
+    pub authors: Authors,
 }
 
 impl Room {
@@ -45,6 +50,61 @@ impl Room {
     pub fn is_in_charge(&self, user: u64, role: Role) -> bool {
         self.alarms.wire().is_some_and(|alarm| alarm.is_managed_by(user, role, self.lets_members_raise()))
     }
+}
+
+/// Who has chosen what members see of a room, so that a block can hide it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Authors {
+    /// Origin of the name.
+    pub name: Naming,
+    /// The name that the room had before the author of the present one took to renaming it.
+    pub earlier: Option<EarlierName>,
+    /// Id of the user who has set the topic; 0 if that is not known.
+    pub topic: u64,
+    /// Id of the user who has set the picture; 0 if that is not known.
+    pub picture: u64,
+}
+
+impl Authors {
+    /// Whether nobody is recorded.
+    pub fn is_unknown(&self) -> bool {
+        *self == Authors::default()
+    }
+
+    /// Ids of all known authors.
+    pub fn users(&self) -> BTreeSet<u64> {
+        let earlier = self.earlier.as_ref().map_or(0, |earlier| earlier.naming.by);
+        [self.name.by, earlier, self.topic, self.picture].into_iter().filter(|&user| user != 0).collect()
+    }
+
+    /// Records that a new name replaces `former`.
+    pub(crate) fn rename(&mut self, former: &str, naming: Naming) {
+        // Otherwise a second rename would push out the name that the author's blockers still see.
+        if self.earlier.is_none() || self.name.by != naming.by {
+            self.earlier = Some(EarlierName { name: former.to_owned(), naming: self.name, replaced: naming.changed });
+        }
+        self.name = naming;
+    }
+}
+
+/// The choice of a room's name.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Naming {
+    /// Id of the user who has chosen it; 0 if that is not known.
+    pub by: u64,
+    /// Number of that change.
+    pub changed: u64,
+}
+
+/// A name that a room no longer has.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EarlierName {
+    /// The name.
+    pub name: String,
+    /// Its origin.
+    pub naming: Naming,
+    /// Number of the change that has replaced it.
+    pub replaced: u64,
 }
 
 /// Retention period of a room, and how far its messages have expired.

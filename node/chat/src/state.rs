@@ -16,6 +16,7 @@ use wire::v2::request::Method;
 
 pub use self::change::Change;
 pub use self::rows::*;
+use crate::account_names::AccountNames;
 use crate::admin::{ImportKey, ImportProgress, Invitation, Report};
 use crate::alarm::{Alarm, AnswerCounts, Attendance};
 use crate::alert::AlertKey;
@@ -116,6 +117,9 @@ pub trait Lookup {
     /// Value of a user's key in the small table `name`, or 0 if it has none. Rules use [`crate::records::Table`].
     fn record(&self, owner: u64, name: &str, key: u64) -> Result<u64, Self::Error>;
 
+    /// Number of the change that has given a user's key in the small table `name` its value; `None` if it has none.
+    fn record_change(&self, owner: u64, name: &str, key: u64) -> Result<Option<u64>, Self::Error>;
+
     /// Id of the user who has added the webhook with this account, even if it is revoked; `None` for other accounts.
     fn webhook_creator(&self, user: u64) -> Result<Option<u64>, Self::Error>;
 
@@ -164,6 +168,21 @@ pub trait Rows: Lookup + Sized {
 
     /// Ids of the rooms of which a user is a member, in ascending order, without deleted rooms.
     fn rooms_of(&self, user: u64) -> Result<Vec<u64>, Self::Error>;
+
+    /// Ids of the rooms in which a user has or had a role, in ascending order, including deleted rooms.
+    fn rooms_ever_of(&self, user: u64) -> Result<Vec<u64>, Self::Error>;
+
+    /// Numbers of a room's notices that have a text, in ascending order. It reads an index entry for each of its messages.
+    fn notices_with_text(&self, room: u64) -> Result<Vec<u64>, Self::Error>;
+
+    /// All that an account is or was called.
+    fn account_names(&self, user: u64) -> Result<AccountNames, Self::Error>;
+
+    /// Ids of the accounts that were deleted with their messages according to the audit log, in ascending order.
+    fn erased_accounts(&self) -> Result<Vec<u64>, Self::Error>;
+
+    /// Ids of the users who have blocked `user`, in ascending order.
+    fn blockers(&self, user: u64) -> Result<Vec<u64>, Self::Error>;
 
     /// The member other than `user` who is first in line to own a room: active people, then suspended ones, then bots;
     /// among those the highest role, then the longest-standing. Never a webhook.

@@ -7,6 +7,7 @@ use wire::replication::command::{Batch, Writer};
 use wire::replication::op::VERSION_0_3;
 
 use crate::features::alarms::adopt::adopt;
+use crate::features::name_erasure::erase_names;
 use crate::rule::Context;
 use crate::state::{Rows, State};
 
@@ -17,6 +18,9 @@ pub(crate) fn upgrade<S: State>(state: &mut S, batch: &Batch<'_>) -> Result<(), 
         let at = Context { user: 0, time_ms, writer: Writer { device: 0, epoch: 0 }, seq: 0, cluster_version };
         for (room, alarm) in state.latest_alarms()? {
             adopt(state, at, room, alarm)?;
+        }
+        for user in state.erased_accounts()? {
+            erase_names(state, at, user)?;
         }
     }
     Ok(())

@@ -97,9 +97,9 @@ async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<R
     let webhook = server.webhooks.find(digest, from).await?;
 
     let declaration = Declaration::new(&head.headers, head.uri.query().unwrap_or_default());
+    let body = server.read(webhook.user, body).await;
+    let admission = server.webhooks.charge(webhook, body.as_ref().map_or(BODY_BYTES_MAX, Bytes::len))?;
     let Parsed { text, mention_of_all, alert } = {
-        let body = server.read(webhook.user, body).await;
-        server.webhooks.charge(webhook.user, body.as_ref().map_or(BODY_BYTES_MAX, Bytes::len))?;
         let mut body = body?;
         if body.trim_ascii().is_empty() && declaration.alert(None) == Some(Alert::Press) {
             body = Bytes::from(PRESS_TEXT);
@@ -109,7 +109,7 @@ async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<R
     };
     let key = head.headers.get("idempotency-key").filter(|key| !key.is_empty()).map(|key| Sha256::digest(key).into());
     let alert = declaration.alert(alert);
-    let post = Post { digest, key, text: &text, mention_of_all, alert, from };
+    let post = Post { digest, key, text: &text, mention_of_all, alert, from, admission };
     let unreached = server.webhooks.post(webhook, &post).await?;
     let warning = (!unreached.is_empty()).then(|| [(UNREACHED_HEADER, unreached_header(&unreached))]);
     Ok((warning, "ok").into_response())

@@ -392,7 +392,7 @@ impl<C: Cluster> Backend<C> {
     pub(super) fn admit_write(&self, user: u64, op: &EncodedOp) -> Result<(), ProposeError> {
         self.admit(user, op.cost()).or_else(|refusal| match op.decode() {
             Some(SendMessage { to: Recipient::Chat(Chat::Id(room)), text, .. }) => {
-                self.admit_possible_alarm(user, room, text, refusal)
+                self.admit_possible_alarm(user, room, text.len(), refusal)
             }
             Some(_) | None => Err(refusal),
         })
@@ -406,10 +406,10 @@ impl<C: Cluster> Backend<C> {
         &self,
         user: u64,
         room: u64,
-        text: &str,
+        text_bytes: usize,
         refusal: ProposeError,
     ) -> Result<(), ProposeError> {
-        let is_exempt = text.len() <= POSSIBLE_ALARM_BYTES_MAX
+        let is_exempt = text_bytes <= POSSIBLE_ALARM_BYTES_MAX
             && self.cluster.is_alarm_room(room)
             && self.rate_limits.allow_possible_alarm(user);
         if is_exempt { Ok(()) } else { Err(refusal) }

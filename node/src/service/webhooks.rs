@@ -43,6 +43,17 @@ pub(crate) struct Post<'a> {
     pub(crate) alert: Option<Alert>,
     /// Network of the sender.
     pub(crate) from: Network,
+    /// Result of [`Webhooks::charge`].
+    pub(crate) admission: Admission,
+}
+
+/// Why a request may be parsed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Admission {
+    /// It is within the rate limit on requests.
+    Ordinary,
+    /// It has used one of the few exemptions for alarm rooms, which also covers the other limits.
+    PossibleAlarm,
 }
 
 fn unknown() -> Rejection {
@@ -72,10 +83,12 @@ impl Webhooks {
         }
     }
 
-    /// Charges the webhook `user` for parsing a body, which may turn out to be malformed.
-    pub(crate) fn charge(&self, user: u64, body_bytes: usize) -> Result<(), Rejection> {
+    /// Charges a webhook for parsing a body, which may turn out to be malformed.
+    pub(crate) fn charge(&self, webhook: Webhook, body_bytes: usize) -> Result<Admission, Rejection> {
         let units = 1 + (body_bytes / BODY_BYTES_PER_REQUEST) as u32;
-        self.0.rate_limits.request(user, units).map_err(|limited| refusal(limited.into()))
+        let Err(limited) = self.0.rate_limits.request(webhook.user, units) else { return Ok(Admission::Ordinary) };
+        self.0.admit_possible_alarm(webhook.user, webhook.room, body_bytes, limited.into()).map_err(refusal)?;
+        Ok(Admission::PossibleAlarm)
     }
 
     /// Posts a message and returns when it is committed. It counts towards the quota of the webhook's creator.
@@ -105,8 +118,10 @@ impl Webhooks {
         if admitted.is_ok() && self.0.quota.is_reached(webhook.by) {
             admitted = Err(ProposeError::QuotaReached);
         }
-        if let Err(error) = admitted {
-            self.0.admit_possible_alarm(webhook.user, webhook.room, request.text, error).map_err(refusal)?;
+        if let Err(error) = admitted
+            && request.admission == Admission::Ordinary
+        {
+            self.0.admit_possible_alarm(webhook.user, webhook.room, request.text.len(), error).map_err(refusal)?;
         }
         match self.0.write(Auth::Anonymous, &op).await? {
             Outcome::Refused(Refusal::NoSuchUser) => return Err(unknown()),

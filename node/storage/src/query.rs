@@ -391,6 +391,10 @@ impl Lookup for StateReader {
         Ok(super::tables::records::value(&self.connection, owner, name, key)?)
     }
 
+    fn record_change(&self, owner: u64, name: &str, key: u64) -> Result<Option<u64>, QueryError> {
+        Ok(super::tables::records::change(&self.connection, owner, name, key)?)
+    }
+
     fn webhook_creator(&self, user: u64) -> Result<Option<u64>, QueryError> {
         Ok(super::tables::webhooks::creator(&self.connection, user)?)
     }

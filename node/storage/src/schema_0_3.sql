@@ -38,3 +38,21 @@ CREATE TABLE alerts (
     PRIMARY KEY (room, sender, key)
 ) WITHOUT ROWID;
 CREATE INDEX alerts_by_message ON alerts (room, number);
+
+---- Blocks (docs/security.md) ----
+
+-- A `chat_state::room::Authors` in postcard; NULL if none is known.
+ALTER TABLE rooms ADD COLUMN authors BLOB;
+CREATE INDEX records_blocks ON records (key) WHERE name = 'blocks';
+
+---- Accounts ----
+
+-- The user names of erased accounts, which stay reserved for a while. Each new account removes the rows that have expired.
+CREATE TABLE erased_names (
+    -- SHA-256 of the name's fold key, or of its skeleton.
+    digest    BLOB    NOT NULL,
+    user      INTEGER NOT NULL REFERENCES users (id),
+    -- When the account lost the name.
+    until_ms  INTEGER NOT NULL,
+    PRIMARY KEY (digest, user)
+) WITHOUT ROWID;

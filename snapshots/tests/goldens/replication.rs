@@ -245,13 +245,77 @@ fn ops_match_the_goldens() {
             mark_unread_from: MarkUnreadFrom { conversation: 9, number: 300 },
             send_described: SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "hi", references: described },
             import_files: Import { digest: HASH, position: 300, items: vec![with_files] },
+            import_0_3: Import { digest: HASH, position: 300, items: import_items_of_0_3() },
         }
     for (tag, op) in (0..).zip(OPS) {
         assert!(op.is_none() || covered.contains(&tag), "{op:?} has no golden");
     }
 }
 
-/// One item of each kind.
+/// One item of each kind that release 0.3.0 has added.
+fn import_items_of_0_3() -> Vec<Item<'static>> {
+    use chat_state::admin::{Report, ReportContext};
+    use chat_state::alarm::{Alarm, AlarmEnd, Attendance};
+
+    let conversation = 9;
+    let person = 2;
+    let time_ms = 1_795_348_800_000;
+    let report = import::reports::OpenReport {
+        report: Report {
+            time_ms,
+            by: 3,
+            conversation,
+            number: 4,
+            sender: person,
+            text: "hi".into(),
+            ..Report::default()
+        },
+        context: ReportContext { room_name: "Lab".into(), ..ReportContext::default() },
+        is_room_deleted: false,
+        jpeg: vec![0xff, 0xd8],
+        hashes: Vec::new(),
+    };
+    let alarm = Alarm {
+        number: 4,
+        id: 0,
+        sender: person,
+        time_ms,
+        settings: AlarmSettings { mode: AlarmMode::RollCall, is_silent: false },
+        is_drill: true,
+        end: Some(AlarmEnd { time_ms, by: 3, is_answer: false }),
+    };
+    let attendance =
+        Attendance { answer: Some(wire::v2::alarm::AlarmAnswer::Safe), delay_s: 30, ..Attendance::default() };
+    let file = Attachment {
+        name: "a".into(),
+        media_type: String::new(),
+        content: Blob { file: 0, size: 1 },
+        preview: None,
+        width: 0,
+        height: 0,
+        description: String::new(),
+        playback: None,
+    };
+    vec![
+        Item::QuietHours { person, value: 300 },
+        Item::UnreadFrom { conversation, person, number: 4 },
+        Item::Board { person, device: DEVICE },
+        Item::Report(Box::new(report)),
+        Item::Attendance { conversation, number: 4, person, attendance },
+        Item::Alarm { conversation, alarm, is_latest: true },
+        Item::LateFiles(import::late::LateFiles {
+            conversation,
+            key: 8,
+            former_text: HASH,
+            text: "[file: a, 1 B]".into(),
+            files: vec![file],
+            hashes: vec![HASH],
+        }),
+        Item::LatePicture { user: 300, jpeg: &[0xff, 0xd8] },
+    ]
+}
+
+/// One item of each kind that release 0.2.0 has.
 fn import_items<'a>(names: Signup<'a>, settings: rooms::settings::Settings<'a>) -> Vec<Item<'a>> {
     let (conversation, person, time_ms) = (9, 2, 1_795_348_800_000);
     let notice = Notice { act: Act::Renamed, by: 2, user: 3, count: 1 };

@@ -271,6 +271,16 @@ fn webhook_raises_an_alarm_although_its_creator_is_over_quota() {
 }
 
 #[test]
+fn webhook_raises_an_alarm_although_it_exceeds_the_request_rate() {
+    let mut lab = Lab::start();
+    lab.restart_with(["--request-rate", "100,1/h"]);
+    // These posts are too long for the exemption, and have no text.
+    harness::wait_until("the limit", || lab.post(&" ".repeat(9000)) == 429);
+    let statuses = Vec::from_iter((0..8).map(|freezer| lab.post(&format!("Freezer {freezer} is warm"))));
+    assert_eq!((&statuses[..3], statuses[7]), (&[200; 3][..], 429));
+}
+
+#[test]
 fn webhook_raises_an_alarm_although_it_has_used_up_its_rate_limit() {
     let mut lab = Lab::start();
     lab.restart_with(["--write-rate", "1,1/m"]);

@@ -20,6 +20,11 @@ fn line(person: &Terminal, command: &str) -> String {
     run(person, command).done().trim_end().to_owned()
 }
 
+/// The report of `chat admin health`, which is printed whether or not all is well.
+fn health_of(person: &Terminal) -> Value {
+    serde_json::from_str(&run(person, "admin health --json").out).unwrap()
+}
+
 #[test]
 fn administrator_invites_resets_suspends_and_deletes() {
     let (cluster, [ann]) = signed_up(1, ["ann"]);
@@ -72,7 +77,59 @@ fn administrator_invites_resets_suspends_and_deletes() {
     run(&ann, "admin account delete bob --yes").done();
     assert_eq!(column(&ann, "admin account list", "account", "username"), ["ann", "ci"]);
     assert_eq!(column(&ann, "admin audit -n 1", "audit", "text"), ["ann deleted the account bob"]);
-    assert_eq!(column(&ann, "admin health", "health", "stale"), [false]);
+    assert_eq!(health_of(&ann)["stale"], false);
+    cluster.finish();
+}
+
+#[test]
+fn blocked_owner_cannot_rename_a_room_for_the_blocker() {
+    let (cluster, [bully, victim]) = signed_up(1, ["bully", "victim"]);
+    run(&bully, "room create lab victim").done();
+    run(&bully, "room set lab --name early-insult").done();
+    assert_eq!(column(&victim, "room list", "room", "name"), ["early-insult"]);
+    run(&victim, "block bully").done();
+    run(&bully, "room set early-insult --name insult --topic insult").done();
+    for command in ["conversations", "room list", "room show lab", "history room:lab"] {
+        let shown = line(&victim, command);
+        assert!(!shown.contains("insult"), "{shown}");
+    }
+    run(&victim, "unblock bully").done();
+    assert_eq!(column(&victim, "room list", "room", "name"), ["insult"]);
+    cluster.finish();
+}
+
+#[test]
+fn erased_account_is_nameless_on_the_devices_of_others() {
+    let (cluster, [ann, quentin]) = signed_up(1, ["ann", "quentin"]);
+    cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
+    run(&quentin, "room create quentin's ann").done();
+    run(&quentin, "send ann hello").done();
+    assert!(line(&ann, "export").contains("quentin's"));
+    run(&ann, "admin account delete quentin --with-messages --yes").done();
+    for command in ["conversations", "export", "admin audit"] {
+        let shown = line(&ann, command);
+        assert!(!shown.contains("quentin"), "{shown}");
+    }
+    assert!(!cluster.nodes[0].cli_stdout(&["export"]).contains("quentin"));
+    for file in std::fs::read_dir(cluster.profile("ann")).unwrap() {
+        let path = file.unwrap().path();
+        let bytes = std::fs::read(&path).unwrap();
+        assert!(!bytes.windows(7).any(|part| part == b"quentin"), "{} has the name", path.display());
+    }
+    cluster.finish();
+}
+
+#[test]
+fn logged_out_device_takes_a_reset_link_after_a_rename() {
+    let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
+    run(&bob, "send ann hello").done();
+    let reset = line(&ann, "admin account reset bob");
+    bob.with_profile("laptop").chat_with_password("a new password", &["--connect", &reset, "reset"]).done();
+    run(&ann, "admin account rename bob robert").done();
+    let reset = line(&ann, "admin account reset robert");
+    bob.chat_with_password("a newer password", &["--connect", &reset, "reset"]).done();
+    assert_eq!(column(&bob, "status", "status", "username"), ["robert"]);
     cluster.finish();
 }
 
@@ -233,7 +290,7 @@ fn administrator_sees_how_accounts_log_in_and_resumes_logins() {
     cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
     assert_eq!(column(&ann, "admin account list", "account", "method"), ["password", "password"]);
     assert_eq!(column(&ann, "admin account show bob", "account", "second_factor"), [false]);
-    assert_eq!(column(&ann, "admin health", "health", "paused"), [false]);
+    assert_eq!(health_of(&ann)["paused"], false);
 
     run(&ann, "admin account resume-logins").done();
     run(&bob, "admin account resume-logins").failed(REFUSED, "administrator");
@@ -298,10 +355,12 @@ fn administrator_checks_the_servers_and_confirms_their_date() {
     ann.chat(&["admin", "backup", "--download", file.to_str().unwrap()]).failed(REFUSED, "");
     assert!(!file.exists());
 
-    let has_jumped = || !column(&ann, "admin health", "health", "unconfirmed_time_ms")[0].is_null();
+    let has_jumped = || !health_of(&ann)["unconfirmed_time_ms"].is_null();
     clocks[0].move_by(20 * 24 * 3600);
     wait_until("the jump to be noticed", has_jumped);
-    assert!(line(&ann, "admin health").contains("admin confirm-date"));
+    let unhealthy = run(&ann, "admin health");
+    assert!(unhealthy.out.contains("admin confirm-date"));
+    unhealthy.failed(REFUSED, "need attention");
     for expected in ["All messages from before", "This device says it is"] {
         run(&ann, "admin confirm-date").failed(USAGE, expected);
     }
@@ -325,7 +384,7 @@ fn administrator_starts_and_downloads_a_backup() {
     download().failed(REFUSED, "administrator");
     cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
 
-    let newest_backup_ms = || column(&ann, "admin health", "health", "nodes")[0][0]["backup_ms"].as_u64();
+    let newest_backup_ms = || health_of(&ann)["nodes"][0]["backup_ms"].as_u64();
     let scheduled_ms = newest_backup_ms();
     // The time of a backup may be rounded to seconds, so one request is not always enough.
     wait_until("a newer backup", || {

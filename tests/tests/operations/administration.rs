@@ -161,8 +161,10 @@ fn operator_manages_accounts_and_invitations_and_is_audited() {
     assert_eq!(column(&run(here, "account list al*")["accounts"], "bot"), json!([true]));
 
     let audit = run(there, "audit --limit 2");
-    let expected =
-        ["An operator removed bob from the administrators", "An operator deleted the account cy and its messages"];
+    let expected = [
+        "An operator removed bob from the administrators",
+        "An operator deleted the account deleted-3 and its messages",
+    ];
     assert_eq!(column(&audit["entries"], "text"), json!(expected));
     let printed = here.printed() + &there.printed() + &run(here, "audit").to_string();
     assert!(![&link, &added, &newer, &old, &new].iter().any(|secret| printed.contains(code(secret))), "{printed}");

@@ -442,6 +442,8 @@ pub enum AdminRefusal {
     },
     /// The device is a board, which may not make this write.
     IsBoard,
+    /// An administrator has recently corrected the nickname, so its owner may not change it yet.
+    NicknameCorrected,
 }
 
 /// Reason why a write in a room is refused. Variants are only ever appended.
@@ -473,7 +475,7 @@ pub enum RoomRefusal {
     Banned(String),
     /// The user with this name must be a member first.
     NotAdded(String),
-    /// The user with this name is in [`crate::limits::ROOMS_PER_USER_MAX`] rooms.
+    /// The user with this name is in too many rooms; see [`crate::limits::ROOMS_PER_USER_MAX`].
     TooManyRooms(String),
     /// The user with this name is a webhook, which stays in its one room and has no token.
     IsWebhook(String),

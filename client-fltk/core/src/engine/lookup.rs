@@ -5,11 +5,13 @@ use std::collections::VecDeque;
 use wire::limits::REPLY_TIMEOUT_MS;
 use wire::session::client::State;
 use wire::time::Millis;
+use wire::v2::item::Person;
 use wire::v2::{Reply, Request, request};
 
 use super::local::Local;
 use super::wire::Wire;
 use crate::command::{Answer, Command, Failure, Ticket};
+use crate::model::{Account, Delta};
 
 /// Maximum number of waiting lookups. A browser that restores a session may start one in each of its tabs.
 const WAITING_MAX: usize = 32;
@@ -55,6 +57,9 @@ impl Lookups {
     pub(super) fn handle_reply(&mut self, local: &mut Local, reply: Option<&Reply<'_>>) {
         let outcome = match reply {
             Some(Reply::Invitations(list)) if let Some(invitation) = list.invitations.first() => {
+                if let Some(person) = &invitation.person {
+                    follow_rename(local, person);
+                }
                 Ok(Answer::Invitation(Box::new(invitation.into())))
             }
             Some(Reply::About(about)) => Ok(Answer::About(about.into())),
@@ -72,5 +77,17 @@ impl Lookups {
     pub(super) fn fail(&mut self, local: &mut Local, failure: &Failure) {
         self.deadline = None;
         self.wanted.drain(..).for_each(|(ticket, _)| local.answer(ticket, Err(failure.clone())));
+    }
+}
+
+/// Takes the user name from a link that is for this profile's account. A device that is logged out misses a rename, and
+/// would refuse the link as somebody else's.
+fn follow_rename(local: &mut Local, owner: &Person<'_>) {
+    if let Some(own) = &local.model.account
+        && own.user == owner.user
+        && own.username != owner.username
+    {
+        let renamed = Account { username: owner.username.to_owned(), ..own.clone() };
+        local.change(Delta::Account(renamed));
     }
 }

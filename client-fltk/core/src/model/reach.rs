@@ -20,7 +20,7 @@ pub enum Exposure {
     Profile,
     /// The typing indicator.
     Typing,
-    /// A name or a topic in a notice.
+    /// A name or a topic in a notice, and the place or the badge that an act gives a room in the list.
     Notice,
 }
 
@@ -79,6 +79,16 @@ impl Model {
         }
         let is_shown = |message: &&Message| message.is_written() && !self.is_collapsed(conversation.id, message);
         conversation.messages.values().rfind(is_shown).or(Some(newest))
+    }
+
+    /// The message that decides the place of a conversation in the list: the newest written one, or else the newest
+    /// notice. Nothing from a blocked user counts.
+    #[must_use]
+    pub fn newest_activity<'c>(&self, conversation: &'c Conversation) -> Option<&'c Message> {
+        let written = self.newest_shown(conversation).filter(|newest| !self.is_collapsed(conversation.id, newest));
+        let is_shown_notice =
+            |message: &&Message| message.notice.is_some_and(|notice| self.may_reach(notice.by, Exposure::Notice));
+        written.or_else(|| conversation.messages.values().rfind(is_shown_notice))
     }
 
     /// Numbers of the unread messages that mention the user, in ascending order. A block also hides earlier mentions.

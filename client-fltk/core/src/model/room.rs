@@ -11,7 +11,7 @@ use wire::v2::request::MarkUnread;
 pub use wire::v2::room::OwnedRoom as RoomSettings;
 use wire::v2::room::Role;
 
-use super::{Conversation, Message, Model, Summary, is_orphaned};
+use super::{Conversation, Exposure, Message, Model, Summary, is_orphaned};
 
 /// Version of the [`RoomSettings`] in a profile. Raise it when they get a new field.
 ///
@@ -228,10 +228,12 @@ impl Model {
         self.conversations.values().filter_map(|found| Some((found.id, found.room.as_ref()?)))
     }
 
-    /// Whether a conversation is marked as unread, by the user or because somebody has added them to it.
+    /// Whether a conversation is marked as unread, by the user or because somebody who is not blocked has added them to it.
     #[must_use]
     pub fn is_marked_unread(&self, conversation: u64) -> bool {
-        self.record(MarkUnread::TABLE, conversation) != 0
+        let marked_by = self.record(MarkUnread::TABLE, conversation);
+        marked_by != 0
+            && self.may_reach(marked_by, Exposure::Notice)
             && self.room(conversation).is_none_or(|room| room.role.is_member())
     }
 

@@ -172,6 +172,15 @@ pub(crate) fn revoke_webhooks_of<S: State>(
     for &user in users {
         revoked.extend(state.webhooks(WebhookFilter::MadeBy(user))?);
     }
+    if at.has_0_3_rules() {
+        // Nobody has asked to remove these, and somebody may rely on their alerts.
+        for webhook in state.webhooks(WebhookFilter::In(room))? {
+            if revoked.contains(&webhook) && !users.contains(&webhook) {
+                rooms::timeline::add_notice(state, at, room, (Act::Removed, &[webhook], ""))?;
+                audit::record(state, at, AdminAct::RemoveWebhook, Subject { room, ..Subject::user(webhook) })?;
+            }
+        }
+    }
     revoke_webhooks(state, at, room, |user| revoked.contains(&user))
 }
 

@@ -8,8 +8,9 @@ use wire::v2::request;
 
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::records::Table;
-use crate::rule::{Context, Rejection, RuleResult, live, refuse, require};
-use crate::state::{Lookup, Rows, State};
+use crate::room::{Naming, Room};
+use crate::rule::{Context, Rejection, RuleResult, change_number, live, refuse, require};
+use crate::state::{Change, Lookup, Rows, State};
 
 /// Has the value 1 for the id of each account that a user has blocked.
 pub(crate) const BLOCKS: Table = Table::new(request::Block::TABLE);
@@ -44,16 +45,33 @@ impl Op for SetBlocked {
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         require(self.user != at.user && state.user(self.user)?.is_some(), AdminRefusal::UnknownUser(self.user))?;
-        if self.blocked && BLOCKS.get(state, at.user, self.user)? == 0 {
+        if self.blocked == (BLOCKS.get(state, at.user, self.user)? != 0) {
+            return Ok(Outcome::Done);
+        }
+        if self.blocked {
             require(BLOCKS.len(state, at.user)? < BLOCKS_PER_USER_MAX, AdminRefusal::TooManyBlocks)?;
         }
         BLOCKS.put(state, at.user, self.user, self.blocked.into())?;
+        resend_rooms_of_author(state, at.user, self.user)?;
         Ok(Outcome::Done)
     }
 
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
         Ok(*first == Outcome::Done)
     }
+}
+
+/// Makes the devices of `user` fetch those rooms again in which `author` has chosen something.
+fn resend_rooms_of_author<S: State>(state: &mut S, user: u64, author: u64) -> Result<(), S::Error> {
+    for room in state.rooms_of(user)? {
+        if state.room(room)?.is_some_and(|found| found.authors.users().contains(&author))
+            && let Some(membership) = state.membership(room, user)?
+        {
+            let changed = change_number(state);
+            state.write(&Change::MembershipSet { room, user, membership, changed })?;
+        }
+    }
+    Ok(())
 }
 
 /// The ways in which something from one account can reach a particular user.
@@ -87,7 +105,7 @@ pub enum Decision {
 
 /// Decides whether a contact from the account `sender` may reach the user `recipient`.
 ///
-/// This is the only place on a server that interprets blocks. Rules call it through `require_reach`, and queries call it
+/// Only this and [`room_seen_by`] interpret blocks on a server. Rules call it through `require_reach`, and queries call it
 /// directly. It has no exception for administrators or bots. A forwarded message counts as one of whoever forwarded it.
 ///
 /// # Errors
@@ -132,4 +150,42 @@ pub(crate) fn require_reach<S: State>(
         Decision::SenderBlocks => refuse(AdminRefusal::Blocking(live(state, recipient)?.name.clone())),
         Decision::RecipientBlocks => refuse(AdminRefusal::BlockedBy(live(state, recipient)?.name.clone())),
     }
+}
+
+/// The room `id` without the name, topic and picture that people whom `user` has blocked have chosen. `joined` is
+/// [`Membership::joined`](crate::room::Membership::joined), or `None` if the user is no member.
+///
+/// The user needs a name to tell rooms apart, so one that the room had before both the block and the membership stays.
+/// A hidden name is replaced by the earlier one if the user has seen that, and otherwise by the room's id.
+///
+/// # Errors
+/// Only if storage fails.
+pub fn room_seen_by<L: Lookup>(
+    rows: &L,
+    user: u64,
+    joined: Option<u64>,
+    id: u64,
+    mut room: Room,
+) -> Result<Room, L::Error> {
+    let joined = joined.unwrap_or(u64::MAX);
+    let blocked_at =
+        |author| if author == 0 { Ok(None) } else { rows.record_change(user, request::Block::TABLE, author) };
+    let is_hidden = |naming: Naming| {
+        blocked_at(naming.by).map(|block| block.is_some_and(|block| naming.changed > block.min(joined)))
+    };
+
+    let authors = std::mem::take(&mut room.authors);
+    if is_hidden(authors.name)? {
+        room.name = match authors.earlier {
+            Some(earlier) if joined < earlier.replaced && !is_hidden(earlier.naming)? => earlier.name,
+            Some(_) | None => format!("Room {id}"),
+        };
+    }
+    if blocked_at(authors.topic)?.is_some() {
+        room.topic.clear();
+    }
+    if blocked_at(authors.picture)?.is_some() {
+        room.picture = 0;
+    }
+    Ok(room)
 }

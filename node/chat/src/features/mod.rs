@@ -22,6 +22,7 @@ pub mod guesses;
 pub mod import;
 pub(crate) mod join_codes;
 pub mod messages;
+pub(crate) mod name_erasure;
 pub(crate) mod nodes;
 pub mod notifications;
 pub mod pins;

@@ -25,6 +25,8 @@ pub enum Power {
     RevokeInvitation,
     /// Creating a room where the policy lets only administrators do so.
     CreateRoom,
+    /// Adding somebody who is in more rooms than others may add them to. The role to add them is checked separately.
+    ExceedRoomLimit,
 }
 
 /// Returns the reason why `user` may not use `power` at `now_ms`, or `None` if they may. `password_ms` is when they last

@@ -152,7 +152,11 @@ fn change_room_picture<S: State>(state: &mut S, at: Context, id: u64, jpeg: &[u8
     if !is_moderator {
         audit::record(state, at, AdminAct::ConfigureRoom, Subject { room: id, ..Subject::default() })?;
     }
-    set_room_picture(state, id, &room, jpeg)?;
+    let mut attributed = Room::clone(&room);
+    if at.has_0_3_rules() {
+        attributed.authors.picture = at.user;
+    }
+    set_room_picture(state, id, &attributed, jpeg)?;
     if at.has_0_2_rules() && !jpeg.is_empty() {
         state.write(&Change::RoomAttributed { room: id, by: at.user })?;
     }

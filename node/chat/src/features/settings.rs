@@ -3,13 +3,20 @@
 use serde::{Deserialize, Serialize};
 use wire::limits::VIEW_LIMIT_MAX;
 use wire::names;
-use wire::replication::command::Outcome;
+use wire::replication::command::{AdminRefusal, Outcome};
 use wire::replication::op::Auth;
 use wire::v2::{Code, request};
 
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
-use crate::rule::{Context, RuleResult, change_number, key_is_bounded, live, name_is_bounded};
+use crate::records::Table;
+use crate::rule::{Context, RuleResult, change_number, key_is_bounded, live, name_is_bounded, require};
 use crate::state::{Change, Rows, State};
+
+/// How long a nickname stays as an administrator has corrected it. Tied to the cluster version.
+pub const CORRECTION_MS: u64 = 30 * 24 * 60 * 60 * 1000;
+
+/// Has, under the key 0, the time until which a user may not change their nickname, in milliseconds since 1970.
+const CORRECTED_UNTIL: Table = Table::new("nickname_corrected");
 
 /// Sets the nickname.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,13 +48,31 @@ impl Op for SetNickname<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let changed = change_number(state);
-        state.write(&Change::NicknameSet { id: at.user, nickname: self.nickname, search: self.search, changed })?;
+        require(CORRECTED_UNTIL.get(state, at.user, 0)? <= at.time_ms, AdminRefusal::NicknameCorrected)?;
+        self.store(state, at.user)?;
         Ok(Outcome::Done)
     }
 
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
         Ok(*first == Outcome::Done)
+    }
+}
+
+impl SetNickname<'_> {
+    /// Gives the account `id` this nickname, without any check.
+    pub(crate) fn store<S: State>(&self, state: &mut S, id: u64) -> Result<(), S::Error> {
+        let changed = change_number(state);
+        state.write(&Change::NicknameSet { id, nickname: self.nickname, search: self.search, changed })
+    }
+
+    /// Stores this nickname for `user` on behalf of an administrator. A person cannot undo that for [`CORRECTION_MS`].
+    pub(crate) fn correct<S: State>(&self, state: &mut S, at: Context, user: u64) -> Result<(), S::Error> {
+        let is_correction = state.person(user)?.is_some_and(|person| !person.bot && person.nickname != self.nickname);
+        if at.has_0_3_rules() && is_correction {
+            let until_ms = if at.user == user { 0 } else { at.time_ms.saturating_add(CORRECTION_MS) };
+            CORRECTED_UNTIL.put(state, user, 0, until_ms)?;
+        }
+        self.store(state, user)
     }
 }
 

@@ -104,7 +104,7 @@ impl FollowSource<'_> {
             !is_own_choice && !self.names.nickname.is_empty() && self.names.nickname != person.nickname;
         if has_new_nickname {
             let nickname = SetNickname { nickname: &self.names.nickname, search: self.nickname_search };
-            nickname.apply(state, Context { user, ..at })?;
+            nickname.store(state, user)?;
         } else if is_renamed {
             announce_names(state, user)?;
         }

@@ -9,6 +9,7 @@ use crate::admin::{AuditRow, Flags, ImportKey, ImportProgress, Invitation, Invit
 use crate::alarm::{Alarm, Attendance};
 use crate::alert::AlertKey;
 use crate::credential::StoredCredential;
+use crate::file::Attachment;
 use crate::message::References;
 use crate::push::Subscription;
 use crate::room::{Membership, Notice, Room, Webhook};
@@ -753,5 +754,42 @@ pub enum Change<'a> {
         room: u64,
         /// Id of the sender.
         sender: u64,
+    },
+    /// A deleted account gets its [erased name](crate::account_names::erased_name). Its names are also taken out of its
+    /// devices, the audit log, invitations and kept outcomes. Only digests of its user names stay, while those are reserved.
+    NamesErased {
+        /// Id of the account.
+        id: u64,
+        /// The change number, which orders this change for sync.
+        changed: u64,
+    },
+    /// A direct conversation gets another text id, because the former one holds an erased name.
+    LegacyIdSet {
+        /// Id of the conversation.
+        id: u64,
+        /// The text by which legacy clients identify the conversation.
+        legacy_id: &'a str,
+    },
+    /// An imported message gets files that its first import lacked. Unlike an edit, this leaves no mark on it.
+    FilesAttached {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the message in its conversation.
+        number: u64,
+        /// User id of the sender.
+        sender: u64,
+        /// The new text, which names the files.
+        text: &'a str,
+        /// All attachments that the message has afterwards.
+        files: &'a [Attachment],
+        /// The change number, which orders this change for sync.
+        changed: u64,
+    },
+    /// The imported report of the preceding [`Change::ReportContextAdded`] gets its copy of a picture.
+    ReportPictureSet {
+        /// Id of the picture, which is a change number.
+        id: u64,
+        /// The JPEG bytes of the picture.
+        jpeg: &'a [u8],
     },
 }

@@ -23,7 +23,7 @@ pub struct User {
 pub struct Person {
     /// Id of the account.
     pub user: u64,
-    /// User name. A deleted account keeps it.
+    /// User name. A deleted account keeps it, unless it was deleted with its messages.
     pub username: String,
     /// Nickname that the person has chosen.
     pub nickname: String,

@@ -120,6 +120,7 @@ pub(super) fn admin_refusal_text(refusal: &AdminRefusal) -> ErrorText {
         | AdminRefusal::UnknownUser(_)
         | AdminRefusal::IsBot
         | AdminRefusal::IsBoard
+        | AdminRefusal::NicknameCorrected
         | AdminRefusal::NotBot
         | AdminRefusal::NoSuchMessage
         | AdminRefusal::NoSuchReport

@@ -332,7 +332,7 @@ impl Feed {
             return PushAction::Nothing;
         }
         let action = match effect.scope {
-            Scope::Room(room) => self.applied_in_room(&effect.kind, room),
+            Scope::Room(room) => self.applied_in_room(&effect.kind, room, user),
             Scope::Audience | Scope::Everybody => self.applied_to_user(&effect.kind, user),
         };
         match action {
@@ -343,7 +343,7 @@ impl Feed {
         if action == PushAction::Event && !self.backlogs().withheld.is_empty() { PushAction::Update } else { action }
     }
 
-    fn applied_in_room(&self, kind: &EffectKind, room: u64) -> PushAction {
+    fn applied_in_room(&self, kind: &EffectKind, room: u64, user: u64) -> PushAction {
         let Some(floor) = self.floor(room) else { return PushAction::Nothing };
         match *kind {
             EffectKind::Message(ref message) if message.number <= floor => PushAction::Nothing,
@@ -357,6 +357,8 @@ impl Feed {
             EffectKind::Room { ref room, .. } if room.alarms.latest != room.alarms.visible_above(floor) => {
                 PushAction::Read
             }
+            // The same goes for a name, topic or picture that a block hides.
+            EffectKind::Room { ref blockers, .. } if blockers.contains(&user) => PushAction::Read,
             // An update has no place for the revisions or settings of a room, except in its summary.
             _ if self.backlogs().withheld.is_empty() => PushAction::Event,
             _ => PushAction::Read,

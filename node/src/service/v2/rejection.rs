@@ -11,7 +11,7 @@ use node_consensus::raft::io::propose::ProposeError;
 use node_storage::query::QueryError;
 use wire::limits::{
     BLOCKS_PER_USER_MAX, DEVICES_PER_USER_MAX, INVITATIONS_MAX, REACTIONS_MAX, REACTIONS_PER_USER_MAX, REPORTS_MAX,
-    REPORTS_PER_USER_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, SMALL_ROOM_MEMBERS_MAX, WEBHOOKS_PER_USER_MAX,
+    REPORTS_PER_USER_MAX, ROOM_MEMBERS_MAX, SMALL_ROOM_MEMBERS_MAX, WEBHOOKS_PER_USER_MAX,
 };
 use wire::replication::command::AlarmRefusal;
 use wire::replication::command::{AdminRefusal, FileRefusal, MessageRefusal, Refusal, RoomRefusal};
@@ -216,7 +216,7 @@ impl From<&RoomRefusal> for Rejection {
             }
             RoomRefusal::Full => (Code::RoomFull, format!("a room has at most {ROOM_MEMBERS_MAX} members")),
             RoomRefusal::TooManyRooms(name) => {
-                (Code::RoomFull, format!("{name} is in {ROOMS_PER_USER_MAX} rooms, and must leave one first"))
+                (Code::RoomFull, format!("{name} is in too many rooms, and must leave some first"))
             }
             RoomRefusal::IsWebhook(name) => {
                 not_allowed(&format!("{name} is a webhook, which only posts in its own room"))
@@ -345,6 +345,9 @@ impl From<&AdminRefusal> for Rejection {
             }
             AdminRefusal::IsBoard => {
                 not_allowed("the key of a board can only send and receive messages, and raise alarms")
+            }
+            AdminRefusal::NicknameCorrected => {
+                not_allowed("an administrator has recently corrected your display name: ask them to change it")
             }
             AdminRefusal::NotBot => not_allowed("this account is not a bot, so it has no token"),
             AdminRefusal::Blocking(name) => not_allowed(&format!("you have blocked {name}: unblock them first")),

@@ -6,11 +6,13 @@
 mod changes;
 mod cluster;
 mod devices;
+mod imported;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use chat_state::account_names::AccountNames;
 use chat_state::admin::{ImportKey, ImportProgress, Invitation, Report};
 use chat_state::alarm::{Alarm, AnswerCounts, Attendance};
 use chat_state::alert::AlertKey;
@@ -36,8 +38,8 @@ use crate::tables::rows::{Prepared as _, capped, sql};
 use crate::tables::usage::Changes;
 use crate::tables::writers::{KeptOutcomes, Writers};
 use crate::tables::{
-    admin, alarms, attendance, details, device_rows, expiry, files, imports, name_keys, records, rooms, roster, rows,
-    sign_in, webhooks,
+    admin, alarms, attendance, details, device_rows, expiry, files, imports, name_erasure, name_keys, records, rooms,
+    roster, rows, sign_in, webhooks,
 };
 use node_base::tunables::tunables;
 
@@ -242,6 +244,10 @@ impl Lookup for Tx<'_> {
         let value = records::value(self.connection, owner, name, key)?;
         self.cache.records.borrow_mut().entry(name.to_owned()).or_default().insert((owner, key), value);
         Ok(value)
+    }
+
+    fn record_change(&self, owner: u64, name: &str, key: u64) -> rusqlite::Result<Option<u64>> {
+        records::change(self.connection, owner, name, key)
     }
 
     fn webhook_creator(&self, user: u64) -> rusqlite::Result<Option<u64>> {
@@ -591,6 +597,26 @@ impl Rows for Tx<'_> {
         webhooks::users(self.connection, which)
     }
 
+    fn rooms_ever_of(&self, user: u64) -> rusqlite::Result<Vec<u64>> {
+        rooms::rooms_ever_of(self.connection, user)
+    }
+
+    fn notices_with_text(&self, room: u64) -> rusqlite::Result<Vec<u64>> {
+        rooms::notices_with_text(self.messages()?, room)
+    }
+
+    fn account_names(&self, user: u64) -> rusqlite::Result<AccountNames> {
+        name_erasure::account_names(self.connection, user)
+    }
+
+    fn erased_accounts(&self) -> rusqlite::Result<Vec<u64>> {
+        name_erasure::erased_accounts(self.connection)
+    }
+
+    fn blockers(&self, user: u64) -> rusqlite::Result<Vec<u64>> {
+        records::blockers(self.connection, user)
+    }
+
     fn named_by(&self, room: u64) -> rusqlite::Result<u64> {
         self.connection.count("SELECT ifnull(max(named_by), 0) FROM rooms WHERE id = ?1", [sql(room)])
     }
@@ -613,6 +639,8 @@ impl Rows for Tx<'_> {
                 self.add_user(id, (name, keys), (nickname, nickname_search), password_hash, view_limit, time_ms)?
             }
             Change::UserDeleted { id, time_ms, changed } => self.delete_user(id, time_ms, changed)?,
+            Change::NamesErased { id, changed } => self.erase_names(id, changed)?,
+            Change::LegacyIdSet { id, legacy_id } => self.set_legacy_id(id, legacy_id)?,
             Change::ViewLimitSet { id, limit, changed } => self.set_view_limit(id, limit, changed)?,
             Change::NicknameSet { id, nickname, search, changed } => {
                 self.set_nickname(id, nickname, search, changed)?
@@ -721,6 +749,10 @@ impl Rows for Tx<'_> {
             }
             Change::SourceNamesSet { user, names } => sign_in::set_source_names(db, user, names)?,
             Change::ReservedForDirectory { user, key } => sign_in::reserve(db, user, key)?,
+            Change::FilesAttached { conversation, number, sender, text, files, changed } => {
+                self.attach_files((conversation, number), sender, text, files, changed)?
+            }
+            Change::ReportPictureSet { id, jpeg } => self.set_report_picture(id, jpeg)?,
             Change::ImportKeySet { key, value } => imports::set_key(db, key, value)?,
             Change::Audited(row) => admin::add_audit_row(db, row)?,
             Change::ImportAdvanced { digest, progress } => self.advance_import(digest, progress)?,

@@ -1,5 +1,6 @@
 //! Queries of a user's conversations.
 
+use chat_state::features::blocks::room_seen_by;
 use chat_state::message::Message;
 use chat_state::room::Room;
 use rusqlite::params;
@@ -29,7 +30,7 @@ pub struct Summary {
     pub newest: Option<Message>,
     /// Role of the requester, if the conversation is a room.
     pub role: Option<Role>,
-    /// Settings of a room, unless the requester has left it.
+    /// Settings of a room without what a block hides, unless the requester has left it.
     pub room: Option<Room>,
     /// Change number of the latest revision.
     pub revised: u64,
@@ -84,7 +85,7 @@ impl StateReader {
                 own.floor.max(counters.last_number.saturating_sub(SCANNED_MAX)),
             )?,
             role: Some(own.role),
-            room: Some(room),
+            room: Some(room_seen_by(self, user, Some(own.joined), conversation, room)?),
             revised: counters.revised,
             mentions: self.mentions(user, conversation, own.read, counters.last_number)?,
         }))

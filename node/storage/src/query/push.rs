@@ -215,7 +215,10 @@ impl StateReader {
             if is_mention && !is_mentioned(&message.details.references.mentions, user) {
                 continue;
             }
-            let room = self.room_name_and_size(conversation)?.map(|(name, _)| name);
+            let room = match self.joined(user, conversation)? {
+                Some(joined) => Some(self.seen_by(user, conversation, joined.room)?.name),
+                None => None,
+            };
             return Ok(Some(Announcement { user, message, sender, room }));
         }
         Ok(None)

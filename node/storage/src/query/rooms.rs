@@ -2,7 +2,7 @@
 //!
 //! Every query about the content of a room begins with [`StateReader::joined`], and reads only above the user's floor.
 
-use chat_state::features::blocks::Contact;
+use chat_state::features::blocks::{Contact, room_seen_by};
 use chat_state::room::{Membership, Room, RoomState};
 use rusqlite::params;
 use wire::limits::ROOM_UNREAD_MAX;
@@ -121,10 +121,22 @@ impl StateReader {
         skip: u64,
         count: usize,
     ) -> Result<(Vec<ListedRoom>, bool), QueryError> {
-        self.list_rooms("INDEXED BY rooms_listed WHERE public AND state = 0", user, pattern, skip, count)
+        let filter = "INDEXED BY rooms_listed WHERE public AND state = 0";
+        let (mut rooms, more) = self.list_rooms(filter, user, pattern, skip, count)?;
+        for listed in &mut rooms {
+            listed.room = self.seen_by(user, listed.id, std::mem::take(&mut listed.room))?;
+        }
+        Ok((rooms, more))
     }
 
-    /// As [`StateReader::directory`], with private and archived rooms too. It is for administrators only.
+    /// The room `id` without what a block hides from `user`, who need not be a member.
+    pub(super) fn seen_by(&self, user: u64, id: u64, room: Room) -> Result<Room, QueryError> {
+        let own = rooms::membership(&self.connection, id, user)?.filter(|own| own.role.is_member());
+        room_seen_by(self, user, own.map(|own| own.joined), id, room)
+    }
+
+    /// As [`StateReader::directory`], with private and archived rooms too. It is for administrators, who must see
+    /// what they moderate, so blocks hide nothing.
     pub fn all_rooms(
         &self,
         user: u64,

@@ -8,6 +8,7 @@ pub(super) mod device_rows;
 pub(super) mod expiry;
 pub(super) mod files;
 pub(crate) mod imports;
+pub(super) mod name_erasure;
 pub(super) mod name_keys;
 pub(super) mod new_messages;
 pub(crate) mod push;

@@ -1,6 +1,7 @@
 //! The table `records`, which holds the rows of all small synced tables (`chat_state::records`).
 
 use rusqlite::{Connection, params};
+use wire::v2::request::Block;
 
 use super::rows::{Prepared as _, sql, u64_at};
 
@@ -19,6 +20,21 @@ pub struct Record {
 pub(crate) fn value(connection: &Connection, owner: u64, name: &str, key: u64) -> rusqlite::Result<u64> {
     let query = "SELECT value FROM records WHERE owner = ?1 AND name = ?2 AND key = ?3";
     Ok(connection.find_one(query, params![sql(owner), name, sql(key)], |row| u64_at(row, 0))?.unwrap_or(0))
+}
+
+/// See [`chat_state::state::Lookup::record_change`].
+pub(crate) fn change(connection: &Connection, owner: u64, name: &str, key: u64) -> rusqlite::Result<Option<u64>> {
+    let query = "SELECT changed FROM records WHERE owner = ?1 AND name = ?2 AND key = ?3 AND value <> 0";
+    connection.find_one(query, params![sql(owner), name, sql(key)], |row| u64_at(row, 0))
+}
+
+/// See [`chat_state::state::Rows::blockers`].
+pub(crate) fn blockers(connection: &Connection, user: u64) -> rusqlite::Result<Vec<u64>> {
+    let query = format!(
+        "SELECT owner FROM records INDEXED BY records_blocks WHERE name = '{}' AND key = ?1 AND value <> 0 ORDER BY owner",
+        Block::TABLE
+    );
+    connection.find_all(&query, [sql(user)], |row| u64_at(row, 0))
 }
 
 /// Number of a user's records in one table, without tombstones.

@@ -5,11 +5,11 @@ use rusqlite::{Connection, Row, params};
 use wire::v2::room::Role;
 
 use super::alarms::alarms_at;
-use super::rows::{Prepared as _, sql, u64_at};
+use super::rows::{Prepared as _, optional_blob, sql, u64_at};
 
 /// Columns that [`room_at`] reads.
-pub(crate) const ROOM: &str =
-    "state, name, search, topic, public, history_from, announce, size, rooms.changed, days, expired, picture, alarms";
+pub(crate) const ROOM: &str = "state, name, search, topic, public, history_from, announce, size, rooms.changed, days, \
+    expired, picture, alarms, authors";
 
 /// Columns of `room_members` joined with `rooms` that [`membership_at`] reads. Retention raises the floor of all members
 /// without writing their rows.
@@ -44,6 +44,7 @@ pub(crate) fn room_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Room> {
         retention: Retention { days: u64_at(row, at + 9)?, floor: u64_at(row, at + 10)? },
         picture: u64_at(row, at + 11)?,
         alarms: alarms_at(row, at + 12)?,
+        authors: optional_blob(row, at + 13)?.unwrap_or_default(),
     })
 }
 
@@ -84,6 +85,22 @@ pub(crate) fn rooms_of(connection: &Connection, user: u64) -> rusqlite::Result<V
     )
 }
 
+/// See [`chat_state::state::Rows::rooms_ever_of`].
+pub(crate) fn rooms_ever_of(connection: &Connection, user: u64) -> rusqlite::Result<Vec<u64>> {
+    connection
+        .find_all("SELECT room FROM room_members WHERE user = ?1 ORDER BY room", [sql(user)], |row| u64_at(row, 0))
+}
+
+/// See [`chat_state::state::Rows::notices_with_text`].
+pub(crate) fn notices_with_text(connection: &Connection, room: u64) -> rusqlite::Result<Vec<u64>> {
+    connection.find_all(
+        "SELECT number FROM messages WHERE conversation = ?1 AND deleted = 0 AND sender = 0 AND text <> ''
+         ORDER BY number",
+        [sql(room)],
+        |row| u64_at(row, 0),
+    )
+}
+
 /// See [`chat_state::state::Rows::successor`].
 pub(crate) fn successor(connection: &Connection, room: u64, of: u64) -> rusqlite::Result<Option<(u64, Membership)>> {
     connection.find_one(
@@ -112,16 +129,31 @@ pub(crate) fn alarm_room_successor(connection: &Connection, room: u64) -> rusqli
 
 /// Inserts a room or replaces its settings. Its [`Counters`] stay.
 pub(crate) fn set_room(connection: &Connection, id: u64, room: &Room) -> rusqlite::Result<()> {
-    let Room { state, name, search, topic, public, history_from, announce, size, changed, retention, picture, alarms } =
-        room;
+    let Room {
+        state,
+        name,
+        search,
+        topic,
+        public,
+        history_from,
+        announce,
+        size,
+        changed,
+        retention,
+        picture,
+        alarms,
+        authors,
+    } = room;
     let alarms = (!alarms.is_unused()).then(|| postcard::to_vec(alarms).expect("alarms always encode"));
+    let authors = (!authors.is_unknown()).then(|| wire::replication::encode(authors));
     let state = STATES.iter().position(|known| known == state).map(|number| number as u8);
     connection.write(
         "INSERT INTO rooms (id, state, name, search, topic, public, history_from, announce, size, changed, touched,
-                            days, expired, picture, alarms)
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?10, ?11, ?12, ?13, ?14)
+                            days, expired, picture, alarms, authors)
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?10, ?11, ?12, ?13, ?14, ?15)
          ON CONFLICT (id) DO UPDATE SET state = ?2, name = ?3, search = ?4, topic = ?5, public = ?6, history_from = ?7,
-            announce = ?8, size = ?9, changed = ?10, days = ?11, expired = ?12, picture = ?13, alarms = ?14",
+            announce = ?8, size = ?9, changed = ?10, days = ?11, expired = ?12, picture = ?13, alarms = ?14,
+            authors = ?15",
         params![
             sql(id),
             state,
@@ -136,7 +168,8 @@ pub(crate) fn set_room(connection: &Connection, id: u64, room: &Room) -> rusqlit
             sql(retention.days),
             sql(retention.floor),
             sql(*picture),
-            alarms
+            alarms,
+            authors
         ],
     )
 }

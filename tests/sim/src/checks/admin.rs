@@ -221,6 +221,9 @@ impl Administration {
                 self.check_unblocked(position.0, row)?;
                 ensure!(self.messages.contains_key(&position), "a deleted message stays away: {row:?}");
             }
+            Row::LateFiles { position, .. } => {
+                ensure!(self.messages.contains_key(&position), "a deleted message stays away: {row:?}");
+            }
             Row::Annotation { position, pinned, replies, .. } => {
                 ensure!(self.messages.contains_key(&position), "a deleted message stays away: {row:?}");
                 let later = self.messages.range(position..(position.0, u64::MAX));
@@ -524,6 +527,11 @@ impl Administration {
             } else {
                 group.require_audit(&[AdminAct::DeleteReported], 0, &self.admins())
             };
+        }
+        // The notice holds a name of an account that is erased.
+        if message.sender == 0 && audits(group.rows).any(|audit| audit.act == AdminAct::EraseAccount) {
+            self.removed.push((position, message));
+            return Ok(());
         }
         let is_asked = group.commands.writes::<DeleteMessages<'_>>().any(|(_, op)| op.numbers.contains(&position.1));
         ensure!(is_asked, "a message is deleted only for a reason: {message:?} in {}", position.0);

@@ -41,8 +41,7 @@ pub fn is_on_cluster(conversation: u64) -> bool {
 pub fn in_order(model: &Model) -> Vec<u64> {
     let mut all: Vec<_> = model.conversations.values().collect();
     all.sort_by_cached_key(|found| {
-        let newest =
-            model.newest_shown(found).or_else(|| found.messages.values().rfind(|message| message.notice.is_some()));
+        let newest = model.newest_activity(found);
         Reverse((
             is_pinned(model, found.id),
             model.just_added_by(found.id).is_some() || (newest.is_none() && model.outgoing(found.id).next().is_some()),

@@ -4,6 +4,7 @@
 
 use wire::v2::event::OwnedEdited;
 use wire::v2::item::MENTION_ALL;
+use wire::v2::request::MarkUnread;
 
 use super::chat::block_bo;
 use super::window::{START_MS, Window, lab, pushed, room, room_summary};
@@ -15,7 +16,9 @@ use crate::app::sidebar::Listed;
 use crate::app::{Cmd, Destination, Msg};
 use crate::command::{Answer, ListedMember};
 use crate::model::tests::{BO, CHAT, ME, message, person, streamed};
-use crate::model::{Act, Delta, Details, Message, MessageSource, Notice, Person, References, Revision, Role, Summary};
+use crate::model::{
+    Act, Delta, Details, Message, MessageSource, Notice, Person, Record, References, Revision, Role, Summary,
+};
 
 const INSULT: &str = "insult";
 
@@ -286,4 +289,25 @@ fn notification_waits_until_it_is_known_who_has_added_a_new_webhook() {
         window.receive([Delta::Person(Person { bot: true, creator, ..person(WEBHOOK) })]);
         assert_eq!(notified(&window).len(), expected);
     }
+}
+
+#[test]
+fn blocked_person_moves_no_room_to_the_top() {
+    let added = Record { table: MarkUnread::TABLE.into(), key: CHAT, value: BO };
+    let cases = [
+        ("notice", pushed(Message { id: 300, ..notice(Act::Renamed, BO) })),
+        ("only message", pushed(Content::Text.message(BO))),
+        ("addition", Delta::Record(added)),
+    ];
+    let mut wrong = Vec::new();
+    for (case, delta) in cases {
+        wrong.extend(check(case, |blocked| {
+            // Nobody else has written in the room.
+            let content = vec![Delta::Deleted { conversation: CHAT, number: 1 }, delta.clone()];
+            let window = receive(&person(BO), content, blocked);
+            let model = &window.app.model;
+            conversations::in_order(model)[0] == CHAT || conversations::has_unread(model, CHAT)
+        }));
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
 }

@@ -13,6 +13,7 @@ use crate::admin::{Flags, InvitationFilter, Subject};
 use crate::features::accounts::{self, change_flags, require_other_admin};
 use crate::features::annotations::delete_message;
 use crate::features::audit;
+use crate::features::name_erasure::erase_names;
 use crate::features::powers::{may_administer, require_admin, require_password_in_0_1};
 use crate::features::rooms::timeline::add_notice;
 use crate::op::{Cost, Op};
@@ -41,7 +42,7 @@ pub enum Administer {
     Delete {
         /// Id of the account.
         user: u64,
-        /// Whether its messages are deleted too, by later commands.
+        /// Whether its names are erased, and its messages deleted by later commands.
         with_messages: bool,
     },
     /// Removes a report.
@@ -78,6 +79,9 @@ impl Op for Administer {
                 accounts::delete(state, at, user)?;
                 for sender in [user].into_iter().chain(state.webhooks(WebhookFilter::EverMadeBy(user))?) {
                     change_flags(state, sender, |flags| flags.erasing |= with_messages)?;
+                }
+                if with_messages && at.has_0_3_rules() {
+                    erase_names(state, at, user)?;
                 }
                 let act = if with_messages { AdminAct::EraseAccount } else { AdminAct::DeleteAccount };
                 audit::record(state, at, act, Subject::user(user))?;

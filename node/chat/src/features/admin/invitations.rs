@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use wire::limits::{
     INVITATION_ROOMS_MAX, INVITATION_USES_MAX, INVITATION_VALID_MS_MAX, INVITATIONS_MAX, RESET_VALID_MS_MAX,
-    ROOMS_PER_USER_MAX,
 };
 use wire::replication::command::{AdminRefusal, Outcome, Refusal, RoomRefusal};
 use wire::replication::op::Auth;
@@ -22,12 +21,13 @@ use crate::credential::StoredCredential;
 use crate::features::accounts::{require_local, set_password};
 use crate::features::audit;
 use crate::features::powers::{Power, may_administer, require_admin, require_admin_for, require_password_in_0_1};
+use crate::features::rooms::limit::require_capacity;
 use crate::features::rooms::roles;
 use crate::features::rooms::settings::Settings;
 use crate::features::signup::may_invite;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::room::{Room, RoomState};
-use crate::rule::{Context, Rejection, RuleResult, change_number, live, name_is_bounded, refuse, require};
+use crate::rule::{Context, Rejection, RuleResult, change_number, name_is_bounded, refuse, require};
 use crate::state::{Change, Lookup, Revocation, Rows, State};
 use crate::time::JUMP_MS_MIN;
 
@@ -197,7 +197,7 @@ impl Op for AcceptInvitation {
         let mut rooms = BTreeSet::new();
         let mut obstacle = None;
         for &room in &invitation.rooms {
-            match roles::check_invited(state, room, user) {
+            match roles::check_invited(state, at, room) {
                 Ok(true) if may_invite(state, room, invitation.by)? => _ = rooms.insert(room),
                 Ok(true) => obstacle = Some(AdminRefusal::BadInvitation.into()),
                 Ok(false) => {}
@@ -208,8 +208,11 @@ impl Op for AcceptInvitation {
         if rooms.is_empty() {
             return obstacle.map_or(Ok(Outcome::Done), refuse);
         }
-        let fits = (state.rooms_of(user)?.len() + rooms.len()) as u64 <= ROOMS_PER_USER_MAX;
-        require(fits, RoomRefusal::TooManyRooms(live(state, user)?.name.clone()))?;
+        let mut settings = Vec::new();
+        for &room in &rooms {
+            settings.extend(state.room(room)?);
+        }
+        require_capacity(state, at, user, &Vec::from_iter(settings.iter().map(|room| &**room)))?;
         // Otherwise somebody who was removed from a room could return again and again.
         require(!state.has_used(digest, user)?, AdminRefusal::BadInvitation)?;
         state.write(&Change::InvitationUsed { digest, user })?;

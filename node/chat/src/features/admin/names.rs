@@ -90,7 +90,7 @@ impl Op for Rename<'_> {
                     set_username(state, at, user, username, keys)?;
                 }
                 // The nickname is set even if it is unchanged, because that change also sends the user name to clients.
-                nickname.apply(state, Context { user, ..at })?;
+                nickname.correct(state, at, user)?;
                 audit::record_named(state, at, AdminAct::Rename, Subject::user(user), &before.name)?;
             }
         }

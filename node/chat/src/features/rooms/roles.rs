@@ -1,13 +1,14 @@
 //! Roles in a room: joining and leaving, and adding, removing, banning and promoting others.
 
 use serde::{Deserialize, Serialize};
-use wire::limits::{ITEMS_PER_REQUEST_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX};
+use wire::limits::{ITEMS_PER_REQUEST_MAX, ROOM_MEMBERS_MAX};
 use wire::replication::command::{Outcome, Reach, Refusal, RoomRefusal};
 use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
 use wire::v2::room::{Act, Role};
 use wire::v2::{Code, request};
 
+use super::limit::require_capacity;
 use super::members::{is_small, new_member, pass_ownership, resize};
 use super::timeline::{add_notice, set_membership};
 use crate::admin::Subject;
@@ -78,14 +79,14 @@ impl Op for SetRole {
         for &user in &users {
             let was = state.membership(id, user)?.unwrap_or(Membership::NONE);
             let checked = if user == at.user {
-                self.check_own(state, &room, user, own)
+                self.check_own(state, at, &room, own)
             } else {
-                self.check_other(state, &room, (at.user, own), (user, was.role))
+                self.check_other(state, at, &room, own, (user, was.role))
             };
             let changes = match checked {
                 Err(Rejection::Refused(Refusal::Room(why))) if is_missing_role(&why) => {
                     require_admin_for(state, at, Power::Sensitive, why)?;
-                    let changes = self.check_as_admin(state, &room, at.user, (user, was.role))?;
+                    let changes = self.check_as_admin(state, at, &room, (user, was.role))?;
                     overruled.extend(changes.then_some(user));
                     changes
                 }
@@ -161,31 +162,33 @@ impl SetRole {
     }
 
     /// Checks a change of the acting user's own role, and returns whether there is one.
-    fn check_own<S: State>(&self, state: &S, room: &Room, user: u64, own: Role) -> Result<bool, Rejection<S::Error>> {
+    fn check_own<S: State>(&self, state: &S, at: Context, room: &Room, own: Role) -> Result<bool, Rejection<S::Error>> {
         // Leaving must not lift a ban.
         if self.skips(own) || (own == Role::Banned && self.role == Role::Out) {
             return Ok(false);
         }
         if !own.is_member() {
             require(self.role == Role::Member && room.public, RoomRefusal::NotMember)?;
-            return check_new_member(state, room, user, own).map(|()| true);
+            return check_new_member(state, at, room, at.user, own).map(|()| true);
         }
         require(self.role < own, RoomRefusal::NeedsOwner)?;
         require(self.role != Role::Banned, RoomRefusal::NeedsHigherRole)?;
         // Leaving is always allowed. Otherwise somebody could be trapped by being made the only owner.
         if own == Role::Owner && self.role != Role::Out {
-            let has_other_owner = state.successor(self.room, user)?.is_some_and(|(_, next)| next.role == Role::Owner);
+            let has_other_owner =
+                state.successor(self.room, at.user)?.is_some_and(|(_, next)| next.role == Role::Owner);
             require(has_other_owner, RoomRefusal::LastOwner)?;
         }
         Ok(true)
     }
 
-    /// Checks a change of somebody else's role by the user `by` with the role `own`, and returns whether there is one.
+    /// Checks a change of somebody else's role by a user with the role `own`, and returns whether there is one.
     fn check_other<S: State>(
         &self,
         state: &S,
+        at: Context,
         room: &Room,
-        (by, own): (u64, Role),
+        own: Role,
         (user, was): (u64, Role),
     ) -> Result<bool, Rejection<S::Error>> {
         require(own.is_member(), RoomRefusal::NotMember)?;
@@ -200,8 +203,8 @@ impl SetRole {
         }
         if self.role.is_member() && !was.is_member() {
             require(self.role == Role::Member && !self.demote, RoomRefusal::NotAdded(name))?;
-            require_reach(state, by, user, Contact::Appointment)?;
-            return check_new_member(state, room, user, was).map(|()| true);
+            require_reach(state, at.user, user, Contact::Appointment)?;
+            return check_new_member(state, at, room, user, was).map(|()| true);
         }
         require(own > was, RoomRefusal::NeedsHigherRole).map(|()| true)
     }
@@ -210,14 +213,14 @@ impl SetRole {
     fn check_as_admin<S: State>(
         &self,
         state: &S,
+        at: Context,
         room: &Room,
-        by: u64,
         (user, was): (u64, Role),
     ) -> Result<bool, Rejection<S::Error>> {
         live_name(state, user)?;
         if self.role.is_member() && !was.is_member() {
-            require_reach(state, by, user, Contact::Appointment)?;
-            check_new_member(state, room, user, Role::Out)?;
+            require_reach(state, at.user, user, Contact::Appointment)?;
+            check_new_member(state, at, room, user, Role::Out)?;
         }
         Ok(!self.skips(was))
     }
@@ -244,16 +247,16 @@ impl SetRole {
     }
 }
 
-/// Checks that an invited user may join a room. Returns false for one who is a member already.
-pub(crate) fn check_invited<S: State>(state: &S, id: u64, user: u64) -> Result<bool, Rejection<S::Error>> {
+/// Checks that the acting user, who is invited, may join a room. Returns false for one who is a member already.
+pub(crate) fn check_invited<S: State>(state: &S, at: Context, id: u64) -> Result<bool, Rejection<S::Error>> {
     let room = state.room(id)?.unwrap_or_default();
-    let was = state.membership(id, user)?.unwrap_or(Membership::NONE);
+    let was = state.membership(id, at.user)?.unwrap_or(Membership::NONE);
     require(room.state != RoomState::Gone, RoomRefusal::Deleted)?;
     if was.role.is_member() {
         return Ok(false);
     }
     require(room.size < ROOM_MEMBERS_MAX, RoomRefusal::Full)?;
-    check_new_member(state, &room, user, was.role).map(|()| true)
+    check_new_member(state, at, &room, at.user, was.role).map(|()| true)
 }
 
 /// Makes the acting user a member, after [`check_invited`].
@@ -286,6 +289,7 @@ fn live_name<S: State>(state: &S, user: u64) -> Result<String, Rejection<S::Erro
 /// Checks that a user with the role `was` may become a member.
 pub(super) fn check_new_member<S: State>(
     state: &S,
+    at: Context,
     room: &Room,
     user: u64,
     was: Role,
@@ -293,6 +297,6 @@ pub(super) fn check_new_member<S: State>(
     let name = live_name(state, user)?;
     require(room.state == RoomState::Live, RoomRefusal::Archived)?;
     accounts::refuse_webhook(state, user)?;
-    require(was != Role::Banned, RoomRefusal::Banned(name.clone()))?;
-    require((state.rooms_of(user)?.len() as u64) < ROOMS_PER_USER_MAX, RoomRefusal::TooManyRooms(name))
+    require(was != Role::Banned, RoomRefusal::Banned(name))?;
+    require_capacity(state, at, user, &[room])
 }

@@ -19,12 +19,12 @@ use crate::admin::Subject;
 use crate::features::accounts;
 use crate::features::alarm_lifecycle::{incident, rules_0_2};
 use crate::features::audit;
-use crate::features::blocks::{Contact, require_reach};
+use crate::features::blocks::{Contact, require_reach, room_seen_by};
 use crate::features::pins::UNREAD;
 use crate::features::powers::{Power, require_admin_for, sees_all_rooms};
 use crate::features::reauthentication::require_recent_password;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
-use crate::room::{Membership, Retention, Room, RoomState};
+use crate::room::{Membership, Naming, Retention, Room, RoomState};
 use crate::rule::{Context, Rejection, RuleResult, change_number, key_is_bounded, name_is_bounded, require};
 use crate::state::{Change, Lookup, Rows, State};
 
@@ -81,6 +81,7 @@ impl Settings<'_> {
             public: self.public,
             history_from: self.history.then(|| opened.unwrap_or(last_number)),
             announce: self.announce,
+            authors: was.authors.clone(),
             ..*was
         }
     }
@@ -130,10 +131,14 @@ impl Op for CreateRoom<'_> {
         let id = state.next_ids().conversation;
         let changed = change_number(state);
         let added = others.len() as u64;
-        let room = Room { size: added + 1, changed, ..self.settings.replace(&Room::default(), 0) };
+        let mut room = Room { size: added + 1, changed, ..self.settings.replace(&Room::default(), 0) };
+        if at.has_0_3_rules() {
+            room.authors.name = Naming { by: at.user, changed };
+            room.authors.topic = at.user;
+        }
         let members = || [(at.user, Role::Owner)].into_iter().chain(others.iter().map(|&user| (user, Role::Member)));
         for (user, _) in members() {
-            check_new_member(state, &room, user, Role::Out)?;
+            check_new_member(state, at, &room, user, Role::Out)?;
             require_reach(state, at.user, user, Contact::Appointment)?;
         }
 
@@ -176,8 +181,9 @@ impl Prepare for request::Configure<'_> {
 
 impl Op for ConfigureRoom<'_> {
     fn cost(&self) -> Cost {
-        // A notice stores each new name and topic. Deleting a room frees space.
-        Cost { needs_free_space: self.settings.is_some(), needs_quota: self.settings.is_some(), ..Cost::SMALL }
+        // A notice stores each new name and topic. It counts towards the quota, but that must not keep an owner from
+        // closing a room or removing abuse. Deleting a room frees space.
+        Cost { needs_free_space: self.settings.is_some(), ..Cost::SMALL }
     }
 
     fn authorize(&self, auth: Auth) -> bool {
@@ -197,6 +203,9 @@ impl Op for ConfigureRoom<'_> {
         require(self.seen == was.changed, RoomRefusal::Outdated)?;
         let last_number = state.last_number(id)?;
         let mut room = self.settings.map_or_else(Room::default, |settings| settings.replace(&was, last_number));
+        if self.settings.is_some() {
+            keep_hidden(state, at.user, id, &was, &mut room)?;
+        }
         // Another build may compute another key for the same name.
         if room.name == was.name {
             room.search.clone_from(&was.search);
@@ -219,6 +228,14 @@ impl Op for ConfigureRoom<'_> {
             audit::record(state, at, act, Subject { room: id, ..Subject::default() })?;
         }
         room.changed = change_number(state);
+        if at.has_0_3_rules() && room.state != RoomState::Gone {
+            if room.name != was.name {
+                room.authors.rename(&was.name, Naming { by: at.user, changed: room.changed });
+            }
+            if room.topic != was.topic {
+                room.authors.topic = at.user;
+            }
+        }
         state.write(&Change::RoomSet { id, room: &room, touched: Some(room.changed) })?;
         if room.state == RoomState::Gone {
             accounts::revoke_webhooks(state, at, id, |_| true)?;
@@ -246,6 +263,20 @@ impl Op for ConfigureRoom<'_> {
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
         Ok(matches!(first, Outcome::RoomChanged(_)))
     }
+}
+
+/// Clients send all settings back as they have received them. Where a block has hidden the name or the topic from `user`,
+/// that substitute is no change, so `new` gets the stored value again.
+fn keep_hidden<S: State>(state: &S, user: u64, id: u64, stored: &Room, new: &mut Room) -> Result<(), S::Error> {
+    let joined = state.membership(id, user)?.filter(|own| own.role.is_member()).map(|own| own.joined);
+    let seen = room_seen_by(&**state, user, joined, id, stored.clone())?;
+    if new.name == seen.name {
+        new.name.clone_from(&stored.name);
+    }
+    if new.topic == seen.topic {
+        new.topic.clone_from(&stored.topic);
+    }
+    Ok(())
 }
 
 /// A room, and the role of `user` in it. Only administrators need not be members.

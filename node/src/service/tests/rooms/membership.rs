@@ -239,6 +239,22 @@ async fn old_messages_and_notices_are_never_unread() {
 }
 
 #[tokio::test]
+async fn rename_by_a_blocked_owner_is_pushed_only_as_a_notice() {
+    let (mut node, [bully, victim, friend]) = Node::with_users(["bully", "victim", "friend"]).await;
+    let room = node.create(bully, json!({"name": "team"}), &[victim, friend]).await;
+    node.write(victim, "block", json!({"user": bully.id, "on": true})).await;
+    let changed = int(&node.summary(bully, room).await["room"]["changed"]);
+    let settings = json!({"name": "insult", "changed": changed});
+    node.write(bully, "configure", json!({"conversation": room, "room": settings})).await;
+
+    let gets_the_name = |node: &mut Node, user| node.pushed(user).to_string().contains(r#""name":"insult""#);
+    assert!(gets_the_name(&mut node, friend));
+    assert!(!gets_the_name(&mut node, victim));
+    node.write(victim, "block", json!({"user": bully.id, "on": false})).await;
+    assert!(gets_the_name(&mut node, victim));
+}
+
+#[tokio::test]
 async fn room_of_two_is_not_their_direct_conversation() {
     let (mut node, [ann, bob]) = Node::with_users(["ann", "bob"]).await;
     let room = node.create(ann, json!({"name": "bob"}), &[bob]).await;

@@ -1,6 +1,7 @@
 //! The longer cases of [`Rows::store`](chat_state::state::Rows::store).
 
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use chat_state::admin::{Flags, ImportProgress};
 use chat_state::credential::StoredCredential;
@@ -12,7 +13,9 @@ use rusqlite::params;
 use super::Tx;
 use crate::tables::rows::{Prepared as _, sql};
 use crate::tables::usage::{CHARGE, charge_at};
-use crate::tables::{admin, alarms, details, expiry, files, imports, records, rooms, sign_in, webhooks};
+use crate::tables::{
+    admin, alarms, details, expiry, files, imports, name_erasure, name_keys, records, rooms, sign_in, webhooks,
+};
 
 impl Tx<'_> {
     pub(super) fn delete_user(&mut self, id: u64, time_ms: u64, changed: u64) -> rusqlite::Result<()> {
@@ -30,6 +33,20 @@ impl Tx<'_> {
         self.cache.users.get_mut().remove(&id);
         self.number(changed);
         Ok(())
+    }
+
+    pub(super) fn erase_names(&mut self, id: u64, changed: u64) -> rusqlite::Result<()> {
+        self.deleted = true;
+        self.cache.writers.flush(self.connection)?;
+        self.cache.users.get_mut().remove(&id);
+        self.number(changed);
+        name_erasure::erase(self.connection, id, changed)
+    }
+
+    pub(super) fn set_legacy_id(&mut self, id: u64, legacy_id: &str) -> rusqlite::Result<()> {
+        self.cache.labels.get_mut().retain(|_, conversation| *conversation != id);
+        self.with_conversation(id, |found| legacy_id.clone_into(&mut Arc::make_mut(&mut found.rules).legacy_id))?;
+        self.connection.write("UPDATE conversations SET legacy_id = ?2 WHERE id = ?1", params![sql(id), legacy_id])
     }
 
     pub(super) fn set_view_limit(&mut self, id: u64, limit: u32, changed: u64) -> rusqlite::Result<()> {
@@ -359,6 +376,7 @@ impl Tx<'_> {
         time_ms: u64,
     ) -> rusqlite::Result<()> {
         let NameKeys { fold, skeleton, search } = keys;
+        name_keys::prune_digests(self.connection, time_ms)?;
         self.connection.write(
             "INSERT INTO users (id, name, fold, skeleton, search, nickname, nickname_search, password_hash,
                                 view_limit, created_ms)

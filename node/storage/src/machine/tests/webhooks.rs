@@ -125,3 +125,14 @@ fn erasing_the_creator_tells_the_room_and_includes_revoked_webhooks() {
     assert_eq!(m.number("SELECT max(number) FROM messages WHERE sender = 0"), last + 1);
     assert_eq!(m.number("SELECT room FROM audit WHERE act = 26"), room);
 }
+
+#[test]
+fn room_is_told_when_a_webhook_ends_because_its_creator_leaves() {
+    let (mut m, [ann, _, room, webhook]) = with_webhook(PRIVATE);
+    m.accept(ann, ops::set_role(room, &[], Role::Out));
+    let notice = chat_state::room::Notice { act: wire::v2::room::Act::Removed, by: ann, user: webhook, count: 1 };
+    let notice = data_encoding::HEXLOWER.encode(&postcard::to_vec(&notice).unwrap());
+    assert_eq!(m.number(&format!("SELECT count(*) FROM messages WHERE notice = x'{notice}'")), 1);
+    let act = wire::v2::admin::AdminAct::RemoveWebhook.number();
+    assert_eq!(m.number(&format!("SELECT user FROM audit WHERE act = {act}")), webhook);
+}

@@ -44,7 +44,7 @@ const NO_CREDENTIALS: &str = "alarms.alarm alerts.key
     progress.applied progress.membership progress.membership_log_id progress.state_hash reactions.emoji records.name
     removed_nodes.by removed_nodes.name reports.reason reports.text reports.webhook rooms.name rooms.search rooms.topic
     skipped_numbers.life users.fold users.name users.nickname users.nickname_search users.search users.skeleton
-    users.status pictures.jpeg rooms.alarms details.new_mentions
+    users.status pictures.jpeg rooms.alarms rooms.authors details.new_mentions erased_names.digest
     webhook_keys.key failed_logins.person failed_logins.network known_networks.identity known_networks.network
     source_names.login source_names.username source_names.nickname meeting_url.url";
 

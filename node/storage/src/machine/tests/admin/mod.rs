@@ -8,10 +8,13 @@ mod credentials;
 mod directory;
 mod invitations;
 mod moderation;
+mod name_erasure;
+mod nicknames;
 mod powers;
 mod reach;
 mod reports;
 mod retention;
+mod room_authors;
 mod second_factors;
 mod servers;
 

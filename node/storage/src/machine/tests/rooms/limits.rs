@@ -3,7 +3,8 @@
 use chat_state::features::rooms::settings::Settings;
 use chat_state::features::{ConfigureRoom, CreateRoom, SetRole};
 use wire::limits::{
-    ITEMS_PER_REQUEST_MAX, NAME_CHARS_MAX, NAME_KEY_BYTES_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, TOPIC_BYTES_MAX,
+    ITEMS_PER_REQUEST_MAX, NAME_CHARS_MAX, NAME_KEY_BYTES_MAX, ROOM_MEMBERS_MAX, ROOMS_BY_CHOICE_MAX,
+    ROOMS_BY_OTHERS_MAX, ROOMS_PER_USER_MAX, TOPIC_BYTES_MAX,
 };
 use wire::replication::op::Auth;
 
@@ -26,7 +27,7 @@ fn room_holds_exactly_the_maximum_of_members() {
 #[test]
 fn user_is_in_exactly_the_maximum_of_rooms() {
     let (mut m, [ann, bob]) = Fixture::with_users(["ann", "bob"]);
-    let rooms: Vec<_> = (0..ROOMS_PER_USER_MAX).map(|_| m.create_room(ann, PRIVATE, &[])).collect();
+    let rooms: Vec<_> = (0..ROOMS_BY_CHOICE_MAX).map(|_| m.create_room(ann, PRIVATE, &[])).collect();
     let town = m.create_room(bob, PUBLIC, &[]);
     for (user, op) in [
         (ann, ops::create(PRIVATE, &[])),
@@ -42,6 +43,31 @@ fn user_is_in_exactly_the_maximum_of_rooms() {
     let delete = m.configure(rooms[1], Room { gone: true, ..PRIVATE });
     m.accept(ann, delete);
     m.accept(ann, ops::create(PRIVATE, &[]));
+}
+
+#[test]
+fn others_cannot_use_up_the_rooms_of_a_user() {
+    let (mut m, [victim, bully, head]) = Fixture::with_users(["victim", "bully", "head"]);
+    m.apply(as_operator(EncodedOp::new(&chat_state::features::Administer::SetAdmin { user: head, admin: true })));
+    let too_many = || RoomRefusal::TooManyRooms("victim".into());
+    let town = m.create_room(head, PUBLIC, &[]);
+    for _ in 0..ROOMS_BY_OTHERS_MAX {
+        let room = m.create_room(bully, PRIVATE, &[victim]);
+        m.write(bully, ops::set_role(room, &[], Out));
+    }
+    m.refuse(bully, ops::create(PRIVATE, &[victim]), too_many());
+
+    m.accept(victim, ops::set_role(town, &[], Member));
+    for _ in ROOMS_BY_OTHERS_MAX + 1..ROOMS_BY_CHOICE_MAX {
+        m.create_room(victim, PRIVATE, &[]);
+    }
+    m.refuse(victim, ops::create(PRIVATE, &[]), too_many());
+
+    for _ in ROOMS_BY_CHOICE_MAX..ROOMS_PER_USER_MAX {
+        let room = m.create_room(head, PRIVATE, &[]);
+        m.accept(head, ops::set_role(room, &[victim], Member));
+    }
+    m.refuse(head, ops::create(PRIVATE, &[victim]), too_many());
 }
 
 #[test]
