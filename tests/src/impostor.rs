@@ -324,9 +324,12 @@ impl StolenKeys {
         Impostor::signed(self.ca.clone(), &self.key, &self.names(id))
     }
 
-    /// A certificate for node `id`, signed by the stolen node's key. It also serves as a cross-signature.
-    pub fn cross_sign(&self, id: u64) -> Impostor {
-        Impostor::signed(self.node_certificate.clone(), &self.node_key, &self.names(id))
+    /// A certificate for node `id`, signed by the stolen node's key. It also serves as a cross-signature, which says
+    /// that the membership entry at the log index `listed_at` lists the node. Those of 0.2.0 name no entry.
+    pub fn cross_sign(&self, id: u64, listed_at: Option<u64>) -> Impostor {
+        let mut names = self.names(id).to_vec();
+        names.extend(listed_at.map(|index| format!("{index}.listed")));
+        Impostor::signed(self.node_certificate.clone(), &self.node_key, &names)
     }
 
     /// Like [`StolenKeys::cross_sign`], but it says that node `id` is to take the stolen node's place.

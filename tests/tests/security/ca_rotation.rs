@@ -7,7 +7,7 @@ use std::sync::Arc;
 use client_core::command::Command;
 use client_core::model::Target;
 use client_native::net::tls;
-use harness::cluster::{Cluster, Node};
+use harness::cluster::{Cluster, Node, program, run_to_end};
 use harness::device::{Device, link};
 use harness::impostor::{Impostor, PeerLink, StolenKeys, server_config};
 use harness::load::Load;
@@ -231,6 +231,21 @@ fn node_and_client_offline_for_a_whole_ca_rotation_recover() {
         ann.model.link.outage.as_ref().is_some_and(|outage| outage.why.contains("`samira-node status`"))
     });
     ann.cut();
+
+    // Anybody could have made that link, so a script has to name its pin.
+    let chat = |more: &[&str]| {
+        let mut command = program("chat");
+        command.arg("--data-dir").arg(cluster.profile("ann"));
+        run_to_end(command.args(["--connect", &link(&cluster.nodes[2]).to_string(), "devices"]).args(more))
+    };
+    for more in [&[][..], &["--trust-pin", old.as_str()]] {
+        let refused = chat(more);
+        let printed = String::from_utf8_lossy(&refused.stderr);
+        assert!(!refused.status.success() && printed.contains(&format!("--trust-pin {new}")), "{refused:?}");
+    }
+    let trusted = chat(&["--trust-pin", &new]);
+    assert!(trusted.status.success(), "{trusted:?}");
+
     let mut ann = Device::start(&cluster.profile("ann"), link(&cluster.nodes[2]));
     send_note(&mut ann, "ann", "after");
     ann.cut();
@@ -244,7 +259,7 @@ fn forged_node_id_cannot_write_and_is_dropped_with_its_cross_signer() {
     const INVENTED: u64 = 7;
     let cluster = Cluster::start(3);
     let (leader, stolen) = (&cluster.nodes[cluster.leader()], &cluster.nodes[cluster.follower()]);
-    let invented = StolenKeys::copying(stolen).cross_sign(INVENTED);
+    let invented = StolenKeys::copying(stolen).cross_sign(INVENTED, Some(u64::MAX));
     stolen.stop();
 
     // The link is accepted, because a node that was away must listen to a leader that it does not know.
@@ -262,6 +277,48 @@ fn forged_node_id_cannot_write_and_is_dropped_with_its_cross_signer() {
     for node in cluster.running() {
         wait_until("new links to be refused", || PeerLink::open(node.address(), &invented, INVENTED).is_none());
     }
+    cluster.stop();
+}
+
+#[test]
+fn cross_signature_by_a_remaining_member_admits_no_unlisted_node() {
+    const UNLISTED: u64 = 7;
+    let mut cluster = Cluster::start(3);
+    cluster.settle();
+    // These are what a dishonest leader could have had an honest member sign.
+    let signer = StolenKeys::copying(&cluster.nodes[0]);
+    let applied = cluster.nodes[0].admin("status").unwrap()["applied"].as_u64().unwrap();
+    let unlisted = [None, Some(applied)].map(|listed_at| signer.cross_sign(UNLISTED, listed_at));
+
+    cluster.nodes[2].stop();
+    cluster.nodes[0].remove_member(&cluster.nodes[2].name).unwrap();
+    cluster.join("n4", &cluster.nodes[0].invite());
+    for node in cluster.running() {
+        for holder in &unlisted {
+            wait_until("the link to be refused", || PeerLink::open(node.address(), holder, UNLISTED).is_none());
+        }
+        let from_the_future = signer.cross_sign(UNLISTED, Some(u64::MAX));
+        wait_until("a link for a later member", || {
+            PeerLink::open(node.address(), &from_the_future, UNLISTED).is_some()
+        });
+    }
+    cluster.stop();
+}
+
+#[test]
+fn key_of_a_removed_node_is_not_kept_for_a_rejoin() {
+    let cluster = Cluster::start(3);
+    let saved_keys = |node: &Node| {
+        let text = std::fs::read(node.dir.join("member-keys.json")).unwrap_or_default();
+        serde_json::from_slice::<Vec<String>>(&text).unwrap_or_default()
+    };
+    wait_until("all to save the others' keys", || cluster.nodes.iter().all(|node| saved_keys(node).len() == 2));
+    let mut remaining = saved_keys(&cluster.nodes[0]);
+    remaining.retain(|key| saved_keys(&cluster.nodes[2]).contains(key));
+
+    cluster.nodes[2].stop();
+    cluster.nodes[0].remove_member(&cluster.nodes[2].name).unwrap();
+    wait_until("the removed key to be dropped", || saved_keys(&cluster.nodes[0]) == remaining);
     cluster.stop();
 }
 

@@ -12,6 +12,7 @@
 //! | `endorsements` | other members' cross-signatures of this node's key |
 //! | `joining.json` | id of a joining node that has not been admitted yet |
 //! | `peers.json` | addresses of the other members, for a node that has lost its databases |
+//! | `member-keys.json` | keys of the other members, for the same node, see [`super::member_keys`] |
 //! | `reached.json` | last working IP addresses of members that are listed by host name, see [`super::addresses`] |
 //! | `former-members.json` | addresses at which a fork of the cluster may run, see [`super::fencing`] |
 //! | `new/`, `lost-ID/` | a staged identity, and the files of a lost one, see `node::rejoin` |

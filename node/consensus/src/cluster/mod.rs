@@ -6,6 +6,7 @@
 //! * [`ca_rotation`]: the files of a CA rotation.
 //! * [`export`]: export of the CA certificate, for programs without pins.
 //! * [`addresses`]: this node's advertised address.
+//! * [`member_keys`]: the keys of the other members, for a rejoin.
 //! * [`fencing`]: the marker of a stale data directory, and the addresses to probe for a fork.
 
 use wire::replication::entry::Member;
@@ -16,6 +17,7 @@ pub mod export;
 pub mod fencing;
 pub mod format;
 pub mod identity;
+pub mod member_keys;
 pub mod passphrase;
 pub mod permissions;
 

@@ -1,6 +1,6 @@
 //! The QUIC endpoint: accepts and authenticates connections, and dispatches their requests.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::future::Future;
 use std::io;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
@@ -40,6 +40,7 @@ use super::peer::{self, Lane, Peer};
 use super::release;
 use crate::trust::certificate;
 use crate::trust::chains::{Chains, Credentials, TlsError};
+use crate::trust::cross_signature::CrossSigner;
 use crate::trust::setup;
 use crate::trust::setup::{ALPN_DISCOVERY, ALPN_FORK, ALPN_PEER};
 
@@ -68,7 +69,7 @@ pub enum Admission {
     /// The node gets a link.
     Admitted {
         /// Members whose cross-signatures vouch for a node that is not known here; empty for a known one.
-        cross_signers: BTreeSet<u64>,
+        cross_signers: Vec<CrossSigner>,
     },
     /// This node is still starting and cannot decide yet.
     Starting,
@@ -97,7 +98,7 @@ pub trait Handler: Send + Sync + 'static {
         &self,
         node: u64,
         certificate: CertificateDer<'static>,
-        cross_signers: BTreeSet<u64>,
+        cross_signers: Vec<CrossSigner>,
     ) -> impl Future<Output = Admission> + Send;
 
     /// Called when an admitted node has connected.

@@ -1,6 +1,5 @@
 //! Handlers for the requests of other nodes. `docs/consensus.md` has a table of them.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock};
@@ -42,6 +41,7 @@ use crate::quic::fork_probe::{ForkProbe, Received};
 use crate::quic::incarnations::{KeyCheck, PeerRegistry as _};
 use crate::raft::monitor::alerts::Alerts;
 use crate::trust::ca;
+use crate::trust::cross_signature::CrossSigner;
 use crate::trust::fingerprint::{Fingerprint, Pin};
 
 /// Minimum interval between log lines about rejected nodes, which retry twice a second.
@@ -104,16 +104,20 @@ impl Handler for PeerServer {
         let rollback_guard = parts.leadership.rollback_guard();
         let cluster_id = &parts.admission.identity.cluster_id;
         match (rollback_guard.check_key(node, &certificate), Fingerprint::of_certificate(&certificate)) {
-            (KeyCheck::Known, _) => return Admission::Admitted { cross_signers: BTreeSet::new() },
+            (KeyCheck::Known, _) => return Admission::Admitted { cross_signers: Vec::new() },
             (KeyCheck::Unknown, Some(key)) => {
                 let cross_signatures = cross_signatures.await.all;
                 let cross_signers = rollback_guard.keys().cross_signers(node, &key, &cross_signatures, cluster_id);
                 let own = parts.admission.identity.node;
-                if cross_signers.iter().eq([&own]) && !parts.admission.has_cross_signed(node) {
+                let is_only_signer = cross_signers.iter().map(|signer| signer.node).eq([own]);
+                if is_only_signer && !parts.admission.has_cross_signed(node) {
                     // The node joined in a history that is lost here, so no entry has removed it.
                     return Admission::Superseded;
                 }
-                if !cross_signers.is_empty() {
+                // This node may have applied the entry that lists the other one while it waited for the cross-signatures.
+                if rollback_guard.keys().is_vouched_for(&cross_signers)
+                    || rollback_guard.check_key(node, &certificate) == KeyCheck::Known
+                {
                     return Admission::Admitted { cross_signers };
                 }
             }
@@ -133,19 +137,18 @@ impl Handler for PeerServer {
         &self,
         node: u64,
         certificate: CertificateDer<'static>,
-        cross_signers: BTreeSet<u64>,
+        cross_signers: Vec<CrossSigner>,
     ) -> Admission {
         let Some(parts) = self.parts.get() else { return std::future::pending().await };
         let mut roster = parts.remover.roster.clone();
         loop {
-            let is_cross_signed = {
-                let roster = roster.borrow_and_update();
-                if let Some(removed) = roster.completed_removal(node) {
-                    return Admission::Removed(removed.by.clone());
-                }
-                cross_signers.iter().any(|by| !roster.removed.contains_key(by))
-            };
-            match parts.leadership.rollback_guard().check_key(node, &certificate) {
+            if let Some(removed) = roster.borrow_and_update().completed_removal(node) {
+                return Admission::Removed(removed.by.clone());
+            }
+            // This comes before the check of the key, because one entry both ends a cross-signature and lists its holder.
+            let rollback_guard = parts.leadership.rollback_guard();
+            let is_cross_signed = rollback_guard.keys().is_vouched_for(&cross_signers);
+            match rollback_guard.check_key(node, &certificate) {
                 KeyCheck::Known => {}
                 KeyCheck::Unknown if is_cross_signed => {}
                 KeyCheck::Unknown | KeyCheck::Impostor => return Admission::Unknown,
@@ -228,7 +231,12 @@ impl Handler for PeerServer {
             }
         };
         match tokio::time::timeout(JOIN_TIMEOUT / 2, attempts).await {
-            Ok(reply) => reply,
+            Ok(reply @ JoinReply::Admitted { .. }) => {
+                // The cross-signature that follows the reply is of more use if it can name the entry.
+                parts.leadership.rollback_guard().keys().wait_until_listed(request.member.id).await;
+                reply
+            }
+            Ok(refusal @ JoinReply::Refused(_)) => refusal,
             Err(_) => JoinReply::Refused(JoinRefusal::Busy { reason: parts.admission.missing_for(&request) }),
         }
     }
@@ -389,6 +397,9 @@ impl AnswerParts {
                 let known = key_distribution::key_of_member(&self.leadership, from);
                 if known.is_none() || known != ca::key_of_request(request) {
                     return PeerReply::Failed { reason: "the key does not match the member's key".into() };
+                }
+                if !self.leadership.rollback_guard().keys().wait_until_listed(from).await {
+                    return PeerReply::Failed { reason: "the entry that lists the sender is not applied yet".into() };
                 }
                 match self.admission.cross_sign(from, request) {
                     Ok(cross_signature) => PeerReply::CrossSigned(cross_signature),

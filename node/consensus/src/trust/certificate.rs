@@ -39,6 +39,17 @@ pub fn successor_name(cluster_id: &str) -> String {
     format!("successor.{}", cluster_name(cluster_id))
 }
 
+/// Name with which a member states that the membership entry at this log index lists the node of a certificate.
+pub fn listed_name(index: u64) -> String {
+    format!("{index}.listed")
+}
+
+/// The index in a certificate's [`listed_name`], if it has one. Its issuer is not checked here.
+pub fn listed_at(certificate: &CertificateDer<'_>) -> Option<u64> {
+    let parsed = EndEntityCert::try_from(certificate).ok()?;
+    parsed.valid_dns_names().find_map(|name| name.strip_suffix(".listed")?.parse().ok())
+}
+
 /// Whether a certificate is for this node of this cluster. Its issuer is not checked here.
 pub fn is_node(certificate: &CertificateDer<'_>, node: u64, cluster_id: &str) -> bool {
     has_name(certificate, node_name(node, cluster_id))

@@ -5,6 +5,9 @@
 //! of the signers by key can accept the node. A cross-signature by a removed server is ignored wherever the removal is
 //! known.
 //!
+//! A cross-signature names the committed membership entry that lists the node. A replica that has applied that entry
+//! goes by its own member list instead. So no cross-signature gets a node that is not listed past an up-to-date replica.
+//!
 //! A member that has lost its data also signs the key of its next identity (ADR 32). Only that [`Purpose`] lets a node
 //! join, because every server holds cross-signatures by all others.
 
@@ -13,14 +16,18 @@ use rustls::pki_types::CertificateDer;
 use wire::replication::join::CrossSignature;
 
 use super::ca::{Ca, CaError};
-use crate::trust::certificate::{self, successor_name};
+use crate::trust::certificate::{self, listed_name, successor_name};
 use crate::trust::fingerprint::Fingerprint;
 
 /// What a member says about the node whose key it signs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
     /// That node is another member.
-    Peer,
+    Peer {
+        /// Log index of an applied membership entry that lists the node. It is `None` if the signer had applied none, and
+        /// in the cross-signatures of 0.2.0. Those open no link.
+        listed_at: Option<u64>,
+    },
     /// That node is to take the signer's place.
     Successor,
 }
@@ -29,8 +36,28 @@ impl Purpose {
     /// The purpose that a cross-signature states. The signature is not checked.
     pub fn of(cross_signature: &CrossSignature, cluster_id: &str) -> Self {
         let certificate = CertificateDer::from(cross_signature.certificate.as_slice());
-        if certificate::has_name(&certificate, successor_name(cluster_id)) { Self::Successor } else { Self::Peer }
+        if certificate::has_name(&certificate, successor_name(cluster_id)) {
+            return Self::Successor;
+        }
+        Self::Peer { listed_at: certificate::listed_at(&certificate) }
     }
+
+    /// Log index of the membership entry that lists the node, if the signer names one.
+    pub fn listed_at(self) -> Option<u64> {
+        match self {
+            Self::Peer { listed_at } => listed_at,
+            Self::Successor => None,
+        }
+    }
+}
+
+/// A member whose cross-signature of another node was verified.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CrossSigner {
+    /// Id of the member.
+    pub node: u64,
+    /// See [`Purpose::listed_at`].
+    pub listed_at: Option<u64>,
 }
 
 /// Cross-signs the key of `node`, for which `request` is a certificate request. `certificate` and `key` belong to the
@@ -47,7 +74,7 @@ pub fn cross_sign(
 ) -> Result<CrossSignature, CaError> {
     let by = certificate.to_vec();
     let further_names = match purpose {
-        Purpose::Peer => Vec::new(),
+        Purpose::Peer { listed_at } => Vec::from_iter(listed_at.map(listed_name)),
         Purpose::Successor => vec![successor_name(cluster_id)],
     };
     let certificate = Ca::from_parts(certificate, key).sign_with_names(request, node, cluster_id, &further_names)?;
@@ -94,9 +121,9 @@ mod tests {
         let ((member, member_key), (other, other_key)) = (certified(1), certified(2));
         let [fingerprint, others] =
             [&member_key, &other_key].map(|key| Fingerprint::of_key(&key.subject_public_key_info()));
-        let signed =
-            cross_sign(member.clone(), member_key, (2, &request(&other_key).unwrap()), "c", Purpose::Peer).unwrap();
-        assert_eq!(Purpose::of(&signed, "c"), Purpose::Peer);
+        let purpose = Purpose::Peer { listed_at: Some(40) };
+        let signed = cross_sign(member.clone(), member_key, (2, &request(&other_key).unwrap()), "c", purpose).unwrap();
+        assert_eq!(Purpose::of(&signed, "c"), purpose);
         assert_eq!(cross_signer(&signed, (2, &others), "c"), Some((1, fingerprint)));
         assert_eq!(cross_signer(&signed, (3, &others), "c"), None, "another node");
         assert_eq!(cross_signer(&signed, (2, &fingerprint), "c"), None, "another key");

@@ -105,7 +105,7 @@ impl StateDb {
 
     fn around(connection: Connection, path: PathBuf) -> rusqlite::Result<StateDb> {
         let progress = Progress::load_or_begin(&connection)?;
-        let roster = Roster::load(&connection, &progress.membership)?;
+        let roster = Roster::load(&connection, &progress.membership, progress.membership_log_id)?;
         let hashes = Hashes::default();
         hashes.replaced(applied_hash(&progress));
         let (usage, files, cache, removed_texts) = Default::default();
@@ -410,7 +410,7 @@ impl Watchers {
     }
 
     fn reload_roster(&mut self, connection: &Connection, progress: &Progress) -> rusqlite::Result<()> {
-        self.roster = Roster::load(connection, &progress.membership)?;
+        self.roster = Roster::load(connection, &progress.membership, progress.membership_log_id)?;
         if let Some(observer) = &self.observer {
             observer(&self.roster);
         }

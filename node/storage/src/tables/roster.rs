@@ -6,7 +6,7 @@ use chat_state::state::{KnownCa, RemovedNode};
 use chat_state::time::VerifiedDate;
 use rusqlite::{Connection, Row, params};
 use wire::replication::command::CaStage;
-use wire::replication::entry::Membership;
+use wire::replication::entry::{LogId, Membership};
 
 use super::rows::{self, Prepared as _};
 
@@ -21,6 +21,8 @@ pub struct Roster {
     pub removed: BTreeMap<u64, RemovedNode>,
     /// Ids of the members, learners too.
     pub members: BTreeSet<u64>,
+    /// Log index of the entry that lists these members; 0 if there is none yet.
+    pub members_index: u64,
     /// See [`chat_state::state::Rows::remaining_voters`].
     pub remaining_voters: Vec<Vec<u64>>,
     /// SHA-256 of each recorded node public key, by node id.
@@ -36,7 +38,11 @@ pub struct Roster {
 }
 
 impl Roster {
-    pub(crate) fn load(connection: &Connection, membership: &Membership) -> rusqlite::Result<Roster> {
+    pub(crate) fn load(
+        connection: &Connection,
+        membership: &Membership,
+        entry: Option<LogId>,
+    ) -> rusqlite::Result<Roster> {
         let removed = connection.find_all("SELECT node, name, by, time_ms FROM removed_nodes", [], |row| {
             let node = RemovedNode { name: row.get(1)?, by: row.get(2)?, time_ms: rows::u64_at(row, 3)? };
             Ok((rows::u64_at(row, 0)?, node))
@@ -46,6 +52,7 @@ impl Roster {
         Ok(Roster {
             removed: removed.into_iter().collect(),
             members: membership.nodes.iter().map(|member| member.id).collect(),
+            members_index: entry.map_or(0, |entry| entry.index),
             remaining_voters: remaining_voters(connection, membership)?,
             keys: keys.into_iter().collect(),
             known_cas: known_cas(connection)?,

@@ -222,7 +222,11 @@ impl MemberAdmission {
 
     /// Cross-signs the key of another node, for which `request` is a certificate request.
     pub(in crate::raft) fn cross_sign(&self, node: u64, request: &[u8]) -> Result<CrossSignature, IdentityError> {
-        self.data.cross_sign(&self.identity.cluster_id, node, request, Purpose::Peer)
+        let listed_at = {
+            let roster = self.roster.borrow();
+            roster.members.contains(&node).then_some(roster.members_index)
+        };
+        self.data.cross_sign(&self.identity.cluster_id, node, request, Purpose::Peer { listed_at })
     }
 
     /// Whether this node has cross-signed another one in the present history.

@@ -1,5 +1,5 @@
 //! Key distribution. The leader records the members' keys in the log, and every node collects cross-signatures of its
-//! own key.
+//! own key and saves the keys of the others.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::cluster::identity::DataDir;
 use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
 use crate::raft::io::propose::Proposer;
-use crate::trust::cross_signature::signer_id;
+use crate::trust::cross_signature::{Purpose, signer_id};
 use crate::trust::fingerprint::Fingerprint;
 
 /// Delay before asking a member for its cross-signature again. The member may not know this node yet.
@@ -59,7 +59,37 @@ pub(in crate::raft) async fn note(mut leadership: Leadership, proposer: Proposer
     }
 }
 
-/// Asks each linked member once for a cross-signature, and stores it.
+/// Keeps the keys of the other members in the data directory; see [`crate::cluster::member_keys`].
+pub(in crate::raft) async fn remember(leadership: Leadership, data: Arc<DataDir>) {
+    let own = leadership.node();
+    let mut roster = leadership.rollback_guard().keys().roster();
+    let mut saved = data.saved_member_keys().unwrap_or_default();
+    loop {
+        let current = keys_of_others(&roster.borrow_and_update(), own);
+        if let Some(current) = current.filter(|current| *current != saved) {
+            saved.clone_from(&current);
+            let data = data.clone();
+            // On a slow disk the fsync would delay heartbeats.
+            if let Ok(Err(error)) = tokio::task::spawn_blocking(move || data.save_member_keys(&current)).await {
+                tracing::warn!(%error, "cannot save the keys of the other servers");
+            }
+        }
+        if roster.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
+/// `None` while the node `own` is joining, and so applies the member lists of the past.
+fn keys_of_others(roster: &Roster, own: u64) -> Option<Vec<Fingerprint>> {
+    if !roster.members.contains(&own) {
+        return None;
+    }
+    let others = roster.members.iter().filter(|&&node| node != own && !roster.removed.contains_key(&node));
+    Some(others.filter_map(|node| roster.keys.get(node).copied().map(Fingerprint)).collect())
+}
+
+/// Asks each linked member once for a cross-signature, and stores it. One that names no member list is replaced.
 pub(in crate::raft) async fn gather(leadership: Leadership, data: Arc<DataDir>, cluster_id: String) {
     let keys = leadership.rollback_guard().keys();
     let request = match data.certificate_request() {
@@ -67,9 +97,14 @@ pub(in crate::raft) async fn gather(leadership: Leadership, data: Arc<DataDir>, 
         Err(error) => return tracing::warn!(%error, "cannot request cross-signatures"),
     };
     let mut links = leadership.peers().links();
+    let mut roster = keys.roster();
     loop {
         links.mark_unchanged();
-        let known: BTreeSet<u64> = keys.cross_signatures().iter().filter_map(|it| signer_id(it, &cluster_id)).collect();
+        roster.mark_unchanged();
+        // A joining node keeps the cross-signature from its join reply, which tells how recent that reply's members are.
+        let is_final = |it: &&CrossSignature| keys.is_joining() || Purpose::of(it, &cluster_id).listed_at().is_some();
+        let known: BTreeSet<u64> =
+            keys.cross_signatures().iter().filter(is_final).filter_map(|it| signer_id(it, &cluster_id)).collect();
         let mut missing = false;
         for linked in leadership.peers().linked() {
             let id = linked.peer.id();
@@ -81,6 +116,7 @@ pub(in crate::raft) async fn gather(leadership: Leadership, data: Arc<DataDir>, 
                 Ok(PeerReply::CrossSigned(cross_signature)) if signer_id(&cross_signature, &cluster_id) == Some(id) => {
                     let kept = {
                         let mut kept = keys.lock();
+                        kept.retain(|it| signer_id(it, &cluster_id) != Some(id));
                         if kept.len() >= CROSS_SIGNATURES_MAX {
                             let gone = |it: &CrossSignature| {
                                 signer_id(it, &cluster_id).is_none_or(|by| key_of_member(&leadership, by).is_none())
@@ -107,6 +143,7 @@ pub(in crate::raft) async fn gather(leadership: Leadership, data: Arc<DataDir>, 
         };
         tokio::select! {
             () = again => {}
+            changed = roster.changed() => if changed.is_err() { return },
             changed = links.changed() => if changed.is_err() { return },
         }
     }

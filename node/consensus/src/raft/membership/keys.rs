@@ -8,9 +8,12 @@
 //! Two kinds of replicas lack some of these keys. A joining node has no log yet, and receives the members' keys with
 //! the join reply. A replica that was offline may not know the current leader. So members cross-sign each other's keys,
 //! and a node presents its cross-signatures to peers that do not know it ([`crate::trust::cross_signature`]).
+//!
+//! Both stand in for the member list only until the replica has applied the entries in question.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use node_storage::tables::roster::Roster;
 use rustls::pki_types::CertificateDer;
@@ -21,9 +24,13 @@ use wire::replication::join::CrossSignature;
 
 use crate::cluster::ca_rotation::active_pin;
 use crate::quic::incarnations::KeyCheck;
-use crate::trust::certificate::is_issued_by;
-use crate::trust::cross_signature::cross_signer;
+use crate::trust::certificate::{self, is_issued_by};
+use crate::trust::cross_signature::{CrossSigner, Purpose, cross_signer};
 use crate::trust::fingerprint::{Fingerprint, Pin};
+
+/// How long a member waits to apply the entry that lists a new node, before it cross-signs that node. The entry is
+/// usually committed already.
+const LISTING_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Keys by which this node knows the others. Clones share them.
 #[derive(Debug, Clone)]
@@ -92,13 +99,53 @@ impl Keys {
         key: &Fingerprint,
         cross_signatures: &[CrossSignature],
         cluster_id: &str,
-    ) -> BTreeSet<u64> {
+    ) -> Vec<CrossSigner> {
         let known = |cross_signature| {
             let (by, proven) = cross_signer(cross_signature, (node, key), cluster_id)?;
             let is_removed = self.roster.borrow().removed.contains_key(&by);
-            (self.of(by) == Some(proven) && self.is_listed(by) && !is_removed).then_some(by)
+            let listed_at = Purpose::of(cross_signature, cluster_id).listed_at();
+            let is_trusted = self.of(by) == Some(proven) && self.is_listed(by) && !is_removed;
+            is_trusted.then_some(CrossSigner { node: by, listed_at })
         };
         cross_signatures.iter().take(CROSS_SIGNATURES_MAX).filter_map(known).collect()
+    }
+
+    /// Whether one of `signers` is still a member, and has seen a later member list than this node. Otherwise this node's
+    /// own list decides.
+    pub fn is_vouched_for(&self, signers: &[CrossSigner]) -> bool {
+        let known_index = self.known_members_index();
+        signers.iter().any(|signer| {
+            let is_removed = self.roster.borrow().removed.contains_key(&signer.node);
+            signer.listed_at.is_some_and(|index| index > known_index) && self.is_listed(signer.node) && !is_removed
+        })
+    }
+
+    /// Log index of the newest membership entry whose members this node knows.
+    fn known_members_index(&self) -> u64 {
+        let applied = self.roster.borrow().members_index;
+        if !self.is_joining() {
+            return applied;
+        }
+        // The join reply has brought the members, together with a cross-signature that names their entry.
+        let index_of = |own: &CrossSignature| certificate::listed_at(&own.certificate.as_slice().into()).unwrap_or(0);
+        let at_admission = self.lock().iter().map(index_of).min();
+        applied.max(at_admission.unwrap_or(0))
+    }
+
+    /// Whether this node has yet to apply the entry that lists it.
+    pub(in crate::raft) fn is_joining(&self) -> bool {
+        !self.roster.borrow().members.contains(&self.own.0)
+    }
+
+    /// Waits up to [`LISTING_TIMEOUT`] for the applied state to list `node`, and returns whether it does.
+    pub(in crate::raft) async fn wait_until_listed(&self, node: u64) -> bool {
+        let mut roster = self.roster();
+        let listed = async { roster.wait_for(|roster| roster.members.contains(&node)).await.is_ok() };
+        tokio::time::timeout(LISTING_TIMEOUT, listed).await.unwrap_or(false)
+    }
+
+    pub(in crate::raft) fn roster(&self) -> watch::Receiver<Roster> {
+        self.roster.clone()
     }
 
     pub(in crate::raft) fn lock(&self) -> std::sync::MutexGuard<'_, Vec<CrossSignature>> {
@@ -122,9 +169,13 @@ impl Keys {
     /// Whether a node is a member, as far as this node has applied or was told when it joined. A recorded key alone
     /// does not show that: a join may have stopped halfway. A removed node does not count, or its thief could answer
     /// at its old address and tell others that they were removed.
+    ///
+    /// The join reply counts only while this node is joining. A dishonest member can put any key into it, and a
+    /// dishonest leader can drop a member without a removal.
     fn is_listed(&self, node: u64) -> bool {
+        let is_joining = self.is_joining();
         let roster = self.roster.borrow();
-        let is_known_peer = self.known_peers.contains_key(&node) && !roster.removed.contains_key(&node);
+        let is_known_peer = is_joining && self.known_peers.contains_key(&node) && !roster.removed.contains_key(&node);
         node == self.own.0 || roster.members.contains(&node) || is_known_peer
     }
 
@@ -163,7 +214,7 @@ mod tests {
 
     use super::*;
     use crate::trust::ca::{self, Ca};
-    use crate::trust::cross_signature::{Purpose, cross_sign};
+    use crate::trust::cross_signature::cross_sign;
 
     /// Certificates of some nodes, and of the CA that issued them.
     struct Certified {
@@ -216,15 +267,47 @@ mod tests {
         let (key, other) = (ca::new_key().unwrap(), ca::request(&ca::new_key().unwrap()).unwrap());
         let certificate = ca.sign(&ca::request(&key).unwrap(), 7, "c").unwrap();
         let noted = Fingerprint::of_certificate(&certificate).unwrap();
-        let cross_signatures = [cross_sign(certificate.clone(), key, (8, &other), "c", Purpose::Peer).unwrap()];
+        let purpose = Purpose::Peer { listed_at: Some(1) };
+        let cross_signatures = [cross_sign(certificate.clone(), key, (8, &other), "c", purpose).unwrap()];
         for (members, expected) in [(&[1, 7][..], KeyCheck::Known), (&[1][..], KeyCheck::Unknown)] {
             let (members, keys) = (members.iter().copied().collect(), [(7, noted.0)].into());
             let (_, roster) = watch::channel(Roster { members, keys, ..Roster::default() });
             let keys = Keys::new((1, Fingerprint([1; 32])), ca.certificate().clone(), roster, BTreeMap::new());
             assert_eq!(keys.check_key(7, &certificate, false), expected);
             let cross_signers = keys.cross_signers(8, &ca::key_of_request(&other).unwrap(), &cross_signatures, "c");
-            assert_eq!(cross_signers.contains(&7), expected == KeyCheck::Known);
+            assert_eq!(keys.is_vouched_for(&cross_signers), expected == KeyCheck::Known);
         }
+    }
+
+    #[test]
+    fn cross_signature_counts_only_until_its_member_list_is_applied() {
+        let all = Certified::new();
+        let (applied, roster) =
+            watch::channel(Roster { members: [1, 9].into(), members_index: 5, ..Roster::default() });
+        let keys = Keys::new((9, all.key(9)), all.ca.clone(), roster, BTreeMap::new());
+        let is_vouched_for = |listed_at| keys.is_vouched_for(&[CrossSigner { node: 1, listed_at }]);
+        assert_eq!([None, Some(5), Some(6)].map(is_vouched_for), [false, false, true]);
+
+        applied.send_modify(|roster| roster.members_index = 6);
+        assert!(!is_vouched_for(Some(6)));
+    }
+
+    #[test]
+    fn join_reply_stands_in_for_the_member_list_only_while_joining() {
+        let all = Certified::new();
+        let request = ca::request(&ca::new_key().unwrap()).unwrap();
+        let purpose = Purpose::Peer { listed_at: Some(20) };
+        let own = cross_sign(all.nodes[1].clone(), ca::new_key().unwrap(), (9, &request), "c", purpose).unwrap();
+        let (applied, roster) = watch::channel(Roster::default());
+        let known_peers = [1, 2].map(|node| (node, all.key(node))).into();
+        let keys = Keys::new((9, all.key(9)), all.ca.clone(), roster, known_peers).cross_signed(vec![own]);
+        let is_vouched_for = |index| keys.is_vouched_for(&[CrossSigner { node: 1, listed_at: Some(index) }]);
+        assert_eq!([20, 21].map(is_vouched_for), [false, true]);
+        assert_eq!(keys.check_key(2, &all.nodes[2], false), KeyCheck::Known);
+
+        applied.send_replace(Roster { members: [1, 9].into(), members_index: 19, ..Roster::default() });
+        assert_eq!([19, 20].map(is_vouched_for), [false, true]);
+        assert_eq!(keys.check_key(2, &all.nodes[2], false), KeyCheck::Unknown);
     }
 
     #[test]
