@@ -13,8 +13,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use client_core::app::{
-    Action, App, AvatarOwner, BackupJob, Cmd, Destination, Languages, Msg, Page, RequestId, Route, Task, Theme, calls,
-    composer, files,
+    Action, App, AvatarOwner, BackupJob, Cmd, Destination, Languages, Msg, Page, Question, RequestId, Route, Task,
+    Theme, calls, composer, files,
 };
 use client_core::command::{Command, Event, Failure, Ticket};
 use client_core::link::Link;
@@ -178,6 +178,15 @@ impl Program {
         match started {
             Ok(driver) => self.adopt_driver(driver),
             Err(StartError::NoLink) => self.posted.borrow_mut().push_back(Msg::NotStarted(String::new())),
+            Err(StartError::NewPin(_)) => {
+                // The profile stays with its servers until the user has agreed.
+                let link = std::mem::replace(&mut self.settings.link, self.last_link.take());
+                self.connect();
+                if let Some(link) = link {
+                    // The question is posted, because opening the last conversation would dismiss it.
+                    self.posted.borrow_mut().push_back(Action::Ask(Question::NewPin(link)).into());
+                }
+            }
             // The new link is unusable, so go back to the previous cluster and show the error there.
             Err(error) if self.settings.link.is_some() && (had_driver || matches!(error, StartError::ForeignLink)) => {
                 self.settings.link = self.last_link.take();
@@ -382,7 +391,10 @@ impl Program {
     fn event(&mut self, event: Event) {
         match event {
             Event::Model(model) => self.handle(Msg::Started(model)),
-            Event::Changed(deltas) => self.handle(Msg::Changed(deltas)),
+            Event::Changed(deltas) => {
+                self.transfers.erase_deleted(&self.app.borrow().model, &deltas);
+                self.handle(Msg::Changed(deltas));
+            }
             Event::Answer { ticket, outcome } => {
                 if let Some(request) = self.requests.remove(&ticket) {
                     self.handle(Msg::Answered(request, outcome));
@@ -423,6 +435,10 @@ impl Program {
                     }
                     Err(error) => self.posted.borrow_mut().push_back(Msg::LinkRefused(error.to_string())),
                 },
+                Cmd::TrustPin(link) => {
+                    self.settings.trusted_pin = link.pin;
+                    self.posted.borrow_mut().push_back(Msg::Connect(link.to_string()));
+                }
                 Cmd::Quit => self.has_quit = true,
                 Cmd::Copy(text) => look::toolkit::copy(&text),
                 Cmd::OpenUrl(url) => {

@@ -19,6 +19,7 @@ use wire::v2::request::Method;
 use wire::v2::{Request, request};
 
 use crate::CliError;
+use crate::confirm;
 use crate::output::CHAT;
 use crate::output::warn;
 use crate::password;
@@ -62,7 +63,7 @@ pub(crate) struct Client {
 impl Client {
     /// Opens the profile, or attaches to the `chat tail` or the window that owns it. If a short command holds it, waits
     /// up to `timeout`.
-    pub(crate) fn open(settings: Settings, timeout: Duration) -> Result<Self, CliError> {
+    pub(crate) fn open(mut settings: Settings, timeout: Duration) -> Result<Self, CliError> {
         let begun = Clock::start();
         let mut is_reported = false;
         loop {
@@ -76,6 +77,10 @@ impl Client {
                     return Ok(Self::with(Backend::Own(driver), *model, &settings, timeout));
                 }
                 Err(StartError::Profile(ProfileError::InUse(directory))) => directory,
+                Err(StartError::NewPin(pin)) if confirm::trusts_pin(pin) => {
+                    settings.trusted_pin = Some(pin);
+                    continue;
+                }
                 Err(error) => return Err(error_of_start(&error)),
             };
             if let Some((attached, model)) = Attached::connect(&directory, timeout.saturating_sub(begun.elapsed())) {

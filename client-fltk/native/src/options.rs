@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::ValueEnum;
-use client_core::link::Link;
+use client_core::link::{Link, Pin};
 
 use crate::net::driver::Settings;
 use crate::profile::{self, ProfileError};
@@ -14,6 +14,9 @@ pub struct Options {
     /// Client link printed by the server. Needed only once; the profile remembers it
     #[arg(long, global = true, value_name = "LINK", env = "SAMIRA_CONNECT", hide_env_values = true)]
     connect: Option<Link>,
+    /// Accept a link with this new pin, after your operator has rotated the CA. Its server gets this device's login
+    #[arg(long, global = true, value_name = "PIN", env = "SAMIRA_TRUST_PIN")]
+    trust_pin: Option<Pin>,
     /// Profile to use. Each account, and each open window, needs its own
     #[arg(long, global = true, value_name = "NAME", default_value = profile::DEFAULT, env = "SAMIRA_PROFILE")]
     profile: String,
@@ -45,6 +48,12 @@ impl Options {
             None => profile::directory(&self.profile)?,
         };
         let plaintext_any = self.plaintext == Plaintext::Any;
-        Ok(Settings { directory: Some(directory), link: self.connect, plaintext_any, ..Settings::default() })
+        Ok(Settings {
+            directory: Some(directory),
+            link: self.connect,
+            trusted_pin: self.trust_pin,
+            plaintext_any,
+            ..Settings::default()
+        })
     }
 }

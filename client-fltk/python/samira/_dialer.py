@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import os
 import random
 import socket
 import threading
@@ -186,9 +187,18 @@ class Dialer:
         return connection
 
     def _pins(self) -> list[str]:
-        # A link with a new pin overrides the stored one. It is stored only once it has worked.
+        """The pins of the cluster, the current one last. A link's new pin is stored only once it has worked."""
         pins = self._store.state.pins
-        return pins if self._link.pin in pins else [*pins, self._link.pin]
+        pin = self._link.pin
+        if pin in pins:
+            return pins
+        # Anybody can make a link, and its server can claim the cluster's id, which is no secret.
+        if pins and os.environ.get("SAMIRA_TRUST_PIN", "").lower() != pin:
+            raise FatalError(
+                "the link has a new pin, and its server would get the bot's token: "
+                f"if your operator has rotated the CA and given you the link, set SAMIRA_TRUST_PIN={pin} once"
+            )
+        return [*pins, pin]
 
     def _server(self, address: str) -> Server:
         state = self._store.state

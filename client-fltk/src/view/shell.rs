@@ -377,6 +377,7 @@ impl Shell {
             Cmd::Ask(..)
             | Cmd::Files(_)
             | Cmd::Connect(_)
+            | Cmd::TrustPin(_)
             | Cmd::Quit
             | Cmd::Copy(_)
             | Cmd::Redirect(..)

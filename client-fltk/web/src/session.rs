@@ -171,7 +171,7 @@ impl Session {
             Cmd::SaveNotifications(chosen) => preferences::set(preferences::NOTIFICATION_STYLE, &chosen.to_words()),
             // These commands are for the desktop. In a browser, the page's URL determines the cluster, notifications
             // replace the urgency hint, and only the user can close the tab.
-            Cmd::Connect(_) | Cmd::Attention(_) | Cmd::Quit => {}
+            Cmd::Connect(_) | Cmd::TrustPin(_) | Cmd::Attention(_) | Cmd::Quit => {}
             Cmd::Write { .. }
             | Cmd::FocusTop
             | Cmd::FocusComposer

@@ -315,6 +315,24 @@ fn continues_after_a_new_ca_a_new_token_and_a_restore() {
 
 #[test]
 #[ignore = "third-party"]
+fn sends_its_token_to_a_new_pin_only_if_that_pin_is_trusted() {
+    let cluster = Cluster::start(1);
+    let mut lab = Lab::new(&cluster);
+    let node = &cluster.nodes[0];
+    drop(lab.start(&example(DICE)));
+    node.cli_stdout(&["ca", "rotate"]);
+    wait_until("the end of the rotation", || node.cli(&["ca", "rotate", "--finish", "--yes"]).status.success());
+
+    lab.link = link(node).to_string();
+    let pin = link(node).pin.unwrap();
+    lab.start_fails(&format!("SAMIRA_TRUST_PIN={pin}"));
+    drop(lab.start(&format!("import os\nos.environ['SAMIRA_TRUST_PIN'] = '{pin}'\n{}", example(DICE))));
+    // The state file has the pin from now on.
+    drop(lab.start(&example(DICE)));
+}
+
+#[test]
+#[ignore = "third-party"]
 fn methods_and_events_work() {
     run_suite("test_api.py", 1);
 }

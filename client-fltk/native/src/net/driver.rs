@@ -18,7 +18,7 @@ use std::time::Duration;
 use client_core::command::{Command, Event, Ticket};
 use client_core::dial::{Action, Dialler, Id, LinkPin};
 use client_core::engine::{Engine, Options, Output};
-use client_core::link::{Address, Link};
+use client_core::link::{Address, Link, Pin};
 use client_core::store::{Identity, Storage, block_on};
 use mio::{Events, Poll, Token, Waker};
 use wire::codec::Codec;
@@ -44,6 +44,8 @@ pub struct Settings {
     pub link: Option<Link>,
     /// Whether `link` may replace the pin of the profile. False for one that any web page could have opened.
     pub may_replace_pin: bool,
+    /// The new pin that the user has agreed to after [`StartError::NewPin`].
+    pub trusted_pin: Option<Pin>,
     /// Codec of the connection, either [`Codec::Samira2`] or [`Codec::Json2`].
     pub codec: Codec,
     /// Allows connections without TLS to other machines. They are open to eavesdropping, and nodes issue no tokens over
@@ -66,6 +68,7 @@ impl Default for Settings {
             directory: None,
             link: None,
             may_replace_pin: true,
+            trusted_pin: None,
             codec: Codec::Samira2,
             plaintext_any: false,
             device_name,
@@ -97,6 +100,11 @@ pub enum StartError {
         "this link is not from the cluster that this profile belongs to, so it was ignored. If you trust it, use another profile (--profile NAME)"
     )]
     ForeignLink,
+    /// The profile has an account, and the link has a pin that it does not know. See [`Settings::trusted_pin`].
+    #[error(
+        "this link has a new pin, and its server would get this device's login. If your operator has rotated the CA and given you the link, add --trust-pin {0}. For another cluster, use another profile (--profile NAME)"
+    )]
+    NewPin(Pin),
     /// Neither the settings nor the profile have an address.
     #[error("no server configured: pass the client link that the server printed with --connect (needed only once)")]
     NoLink,
@@ -260,6 +268,11 @@ fn take_link(store: &mut Store, settings: &Settings) -> Result<(Vec<Address>, Li
         && identity.pin != Some(pin)
         && !is_old
     {
+        // A profile without a pin shows its token to any server on this machine anyway.
+        let is_local = identity.pin.is_none() && link.addresses.iter().all(Address::is_loopback);
+        if identity.device != 0 && !is_local && settings.trusted_pin != Some(pin) {
+            return Err(StartError::NewPin(pin));
+        }
         if identity.device != 0 && identity.pin.is_some() {
             return Ok((link.addresses, LinkPin::New(pin)));
         }

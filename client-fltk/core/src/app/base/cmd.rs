@@ -7,6 +7,7 @@ use super::transfer::Task;
 use crate::call::MediaCommand;
 use crate::command::Command;
 use crate::emoji::SkinTone;
+use crate::link::Link;
 use crate::model::Text;
 
 /// Number that matches a reply with its request. It is never used for another request, not even after a logout.
@@ -21,6 +22,8 @@ pub enum Cmd {
     Ask(Command, RequestId),
     /// Starts a driver for this client link.
     Connect(String),
+    /// Connects to this link again, now that the user has agreed to its new pin.
+    TrustPin(Link),
     /// Ends the program.
     Quit,
     /// Reads, downloads or deletes a file.

@@ -4,6 +4,7 @@ use i18n::Text;
 
 use super::route::Destination;
 use crate::app::strings::{self, Bilingual};
+use crate::link::Link;
 use crate::model::Composing;
 
 /// Delay before something destructive can be confirmed. Its button may appear under the second click of a double click,
@@ -46,6 +47,8 @@ pub enum Question {
         /// True if the device cannot revoke its token.
         is_offline: bool,
     },
+    /// Whether the server of this link, whose pin is new to the profile, gets the device's login.
+    NewPin(Link),
     /// Whether to quit in spite of this loss.
     Quit(QuitLoss),
 }
@@ -90,7 +93,7 @@ pub struct Wording {
 }
 
 impl Question {
-    /// Whether confirming deletes something.
+    /// Whether confirming deletes something, or gives it away.
     pub fn is_destructive(&self) -> bool {
         !matches!(self, Self::SendInParts(_) | Self::SendAsFile)
     }
@@ -101,7 +104,11 @@ impl Question {
             Self::Delete(_) | Self::Clear(_) | Self::RemoveRoom { .. } | Self::SendInParts(_) | Self::SendAsFile => {
                 true
             }
-            Self::DiscardEdit(_) | Self::DiscardInput { .. } | Self::LogOut { .. } | Self::Quit(_) => false,
+            Self::DiscardEdit(_)
+            | Self::DiscardInput { .. }
+            | Self::LogOut { .. }
+            | Self::NewPin(_)
+            | Self::Quit(_) => false,
         }
     }
 
@@ -138,6 +145,7 @@ impl Question {
             Self::LogOut { unsent, drafts, local_only, is_offline } => {
                 plain(Bilingual::of(|| log_out_text(unsent, drafts, local_only, is_offline)), strings::LOG_OUT)
             }
+            Self::NewPin(_) => plain(strings::NEW_PIN_PROMPT.into(), strings::TRUST_LINK),
             Self::Quit(loss) => plain(loss.question().into(), strings::QUIT_ANYWAY),
         }
     }

@@ -309,6 +309,7 @@ impl Workspace {
             (Question::DiscardEdit(mode), _) => self.composers.discard_edit(mode, cx, out),
             (Question::DiscardInput { destination, .. }, _) => self.go_without_asking(destination, cx, out),
             (Question::LogOut { .. }, _) => _ = out.send(Command::LogOut),
+            (Question::NewPin(link), _) => out.push(Cmd::TrustPin(link)),
             (Question::Quit(loss), _) => self.quitting = Some(Quitting { accepted_loss: Some(loss) }),
         }
     }

@@ -16,6 +16,11 @@ pub const LOG_OUT_PROMPT: Text = text!("Log out? Your messages stay on the serve
 pub const LOG_OUT_OFFLINE_PROMPT: Text =
     text!("No connection: end this login from another device too. Delete all data here?");
 pub const LOG_OUT: Text = text!("Log out");
+/// The pin is the fingerprint of the server's key, and not a PIN that the user types.
+pub const NEW_PIN_PROMPT: Text = text!(
+    "This link has a new pin. Whoever made it will get access to your account. Continue only if your administrator gave it to you."
+);
+pub const TRUST_LINK: Text = text!("Trust this link");
 pub const RETRY: Text = text!("Retry");
 pub const DISMISS: Text = text!("Dismiss");
 pub const SEARCHING: Text = text!("Searching…");

@@ -7,7 +7,7 @@ use wire::v2::Code;
 use super::window::{START_MS, Window, empty, link, offline, people, refused, secret};
 use crate::admin::Invitation;
 use crate::app::login::{Input, LoginField};
-use crate::app::{Cmd, Destination, Msg, Outcome, Page, Tab, Top, strings};
+use crate::app::{Action, Cmd, Destination, Msg, Outcome, Page, Question, Tab, Top, strings};
 use crate::command::{Answer, Command, Password};
 use crate::model::tests::{BO, CHAT, ME, model, person};
 use crate::model::{Account, Delta, Link, LinkState, Model, Outage};
@@ -206,6 +206,17 @@ fn login_after_a_reset_warns_once() {
     window.receive([Delta::Account(model().account.unwrap()), Delta::PasswordReset(START_MS), link(LinkState::Online)]);
     assert_eq!(window.app.window_title(), "Your password was reset – Samira");
     assert_eq!(window.input(Msg::Escape).app.window_title(), "Samira");
+}
+
+#[test]
+fn new_pin_is_trusted_only_after_its_question_was_read_and_confirmed() {
+    let link: crate::link::Link = "ship.example#abcdefghijklmnopqrstuvwxya".parse().unwrap();
+    let ask = || Action::Ask(Question::NewPin(link.clone()));
+    let trust = Cmd::TrustPin(link.clone());
+    let mut window = Window::logged_in();
+    assert!(!window.input(ask()).input(Msg::Confirm).cmds.contains(&trust));
+    assert!(!window.read_question().input(Msg::Back).input(Msg::Confirm).cmds.contains(&trust));
+    assert!(window.input(ask()).read_question().input(Msg::Confirm).cmds.contains(&trust));
 }
 
 #[test]

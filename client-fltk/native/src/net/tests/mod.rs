@@ -669,6 +669,34 @@ fn link_with_a_code_needs_a_known_pin_if_the_profile_has_an_account() {
 }
 
 #[test]
+fn link_with_a_new_pin_needs_consent_if_the_profile_has_an_account() {
+    let [current, new, other] = [1, 2, 3].map(|byte| Some(Pin([byte; 16])));
+    for (device, own, address, trusted_pin, is_refused) in [
+        (1, current, "127.0.0.1:1", None, true),
+        (1, current, "127.0.0.1:1", other, true),
+        (1, None, "ship.example", None, true),
+        (1, current, "127.0.0.1:1", new, false),
+        (1, None, "127.0.0.1:1", None, false),
+        (0, current, "127.0.0.1:1", None, false),
+    ] {
+        let directory = tempfile::tempdir().unwrap();
+        let settings = |link| Settings {
+            directory: Some(directory.path().to_owned()),
+            link: Some(link),
+            trusted_pin,
+            waits_for_command: true,
+            ..Settings::default()
+        };
+        drop(Driver::start(settings("127.0.0.1:1".parse().unwrap()), || ()).unwrap());
+        open_store(&directory).0.set_identity(&Identity { device, pin: own, ..Identity::default() }, None).unwrap();
+
+        let error = Driver::start(settings(Link { pin: new, ..address.parse().unwrap() }), || ()).err();
+        assert_eq!(matches!(error, Some(StartError::NewPin(_))), is_refused, "{device} {own:?} {address}: {error:?}");
+        assert!(!is_refused || open_store(&directory).0.identity().pin == own);
+    }
+}
+
+#[test]
 fn rejects_remote_server_without_a_pin() {
     let start = |link: &str| Driver::start(linked(link), || ()).map(drop);
     assert_matches!(start("192.0.2.1"), Err(StartError::NoPin(_)));
