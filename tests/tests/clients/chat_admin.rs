@@ -126,6 +126,8 @@ fn logged_out_device_takes_a_reset_link_after_a_rename() {
     run(&bob, "send ann hello").done();
     let reset = line(&ann, "admin account reset bob");
     bob.with_profile("laptop").chat_with_password("a new password", &["--connect", &reset, "reset"]).done();
+    // An empty profile would take the link of any account.
+    run(&bob, "send ann later").failed(NOT_LOGGED_IN, "waits in the outbox");
     run(&ann, "admin account rename bob robert").done();
     let reset = line(&ann, "admin account reset robert");
     bob.chat_with_password("a newer password", &["--connect", &reset, "reset"]).done();
