@@ -46,6 +46,10 @@ const SLACKBOT_ID: &str = "USLACKBOT";
 /// and channels move between its workspaces.
 const GRID_SCOPE: &str = "enterprise grid";
 
+/// Bytes of memory that every element of a list counts as, even if nothing of it is kept. Otherwise a small archive with
+/// millions of empty elements would keep the command busy for minutes before it is refused.
+const ELEMENT_MEMORY_BYTES: usize = 128;
+
 /// Reads and validates the Slack export at `path`, which is a zip archive or a directory.
 ///
 /// With a `download_directory`, attached files that are not in the export are downloaded from Slack into that directory.
@@ -191,6 +195,7 @@ impl Reader {
         let mut digest = self.workspace.digest.clone().chain_update(name);
         let parsed = json::for_each(input, &mut digest, |element| {
             visit(self, element)?;
+            self.workspace.charge_memory(ELEMENT_MEMORY_BYTES);
             self.workspace.check_memory()
         });
         self.workspace.digest = digest;
