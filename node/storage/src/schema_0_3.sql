@@ -56,3 +56,6 @@ CREATE TABLE erased_names (
     until_ms  INTEGER NOT NULL,
     PRIMARY KEY (digest, user)
 ) WITHOUT ROWID;
+
+-- Erasing an account's names reads these notices, and must not walk through all messages of its rooms.
+CREATE INDEX notices_with_text ON messages (conversation, number) WHERE deleted = 0 AND sender = 0 AND text <> '';

@@ -68,8 +68,8 @@ fn webhooks_and_topics_count_towards_the_quota_of_the_person_responsible() {
     let set_topic = |digit: u8| ann.chat(&["room", "set", "lab", "--topic", &digit.to_string().repeat(256)]);
     (0..8).for_each(|digit| drop(set_topic(digit).done()));
     ann.chat(&["send", "#lab", "hello"]).failed(REFUSED, "quota");
-    // An owner can still manage the room.
-    set_topic(8).done();
+    set_topic(8).failed(REFUSED, "quota");
+    // An owner can still close the room.
     ann.chat(&["room", "archive", "lab"]).done();
 }
 

@@ -36,16 +36,20 @@ fn erase_in_room<S: State>(
     // Releases before 0.3.0 have recorded one author for all of a room.
     let last_author = state.named_by(id)?;
     let is_own = |author| author == user || (author == 0 && last_author == user);
+    // Anybody can call themselves "Fire alarm", and their deletion must not rename the site's room of that name.
+    let is_of_site = was.public || !was.alarms.is_unused();
+    let erase =
+        |text: &str, is_own: bool| if is_own || !is_of_site { names.erase(text, is_own) } else { text.to_owned() };
 
     let mut room = Room::clone(&was);
-    room.name = names.erase(&was.name, is_own(was.authors.name.by));
+    room.name = erase(&was.name, is_own(was.authors.name.by));
     if room.name != was.name {
-        room.search = names.erase(&was.search, is_own(was.authors.name.by));
+        room.search = erase(&was.search, is_own(was.authors.name.by));
     }
-    room.topic = names.erase(&was.topic, is_own(was.authors.topic));
+    room.topic = erase(&was.topic, is_own(was.authors.topic));
     room.topic.truncate(room.topic.floor_char_boundary(TOPIC_BYTES_MAX));
     if let Some(earlier) = &mut room.authors.earlier {
-        earlier.name = names.erase(&earlier.name, is_own(earlier.naming.by));
+        earlier.name = erase(&earlier.name, is_own(earlier.naming.by));
     }
     if room != *was {
         room.changed = change_number(state);
@@ -55,7 +59,7 @@ fn erase_in_room<S: State>(
     // A notice cannot be edited, and its deletion also reaches the caches of clients.
     for number in state.notices_with_text(id)? {
         let Some(notice) = state.notice(id, number)?.filter(|notice| notice.act.has_free_text()) else { continue };
-        if state.text(id, number)?.is_some_and(|text| names.erase(&text, notice.by == user) != text) {
+        if state.text(id, number)?.is_some_and(|text| erase(&text, notice.by == user) != text) {
             delete_message(state, at, id, number)?;
         }
     }

@@ -48,7 +48,9 @@ fn erase_in_audit_log(connection: &Connection, user: u64, names: &AccountNames, 
     connection.write(former_names, params![sql(user), erased])?;
 
     let room_names: Vec<(i64, String)> = connection.find_all(
-        "SELECT id, room_name FROM audit WHERE room IN (SELECT room FROM room_members WHERE user = ?1)",
+        // The rules have decided about a room's present name already.
+        "SELECT id, room_name FROM audit WHERE room IN (SELECT room FROM room_members WHERE user = ?1)
+         AND NOT EXISTS (SELECT 1 FROM rooms WHERE rooms.id = audit.room AND rooms.name = audit.room_name)",
         [sql(user)],
         |row| Ok((row.get(0)?, row.get(1)?)),
     )?;

@@ -94,8 +94,8 @@ pub(crate) fn rooms_ever_of(connection: &Connection, user: u64) -> rusqlite::Res
 /// See [`chat_state::state::Rows::notices_with_text`].
 pub(crate) fn notices_with_text(connection: &Connection, room: u64) -> rusqlite::Result<Vec<u64>> {
     connection.find_all(
-        "SELECT number FROM messages WHERE conversation = ?1 AND deleted = 0 AND sender = 0 AND text <> ''
-         ORDER BY number",
+        "SELECT number FROM messages INDEXED BY notices_with_text
+         WHERE conversation = ?1 AND deleted = 0 AND sender = 0 AND text <> '' ORDER BY number",
         [sql(room)],
         |row| u64_at(row, 0),
     )

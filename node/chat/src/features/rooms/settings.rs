@@ -181,9 +181,10 @@ impl Prepare for request::Configure<'_> {
 
 impl Op for ConfigureRoom<'_> {
     fn cost(&self) -> Cost {
-        // A notice stores each new name and topic. It counts towards the quota, but that must not keep an owner from
-        // closing a room or removing abuse. Deleting a room frees space.
-        Cost { needs_free_space: self.settings.is_some(), ..Cost::SMALL }
+        // A notice stores each new name and topic. The quota must not keep an owner from closing a room or removing abuse,
+        // so it refuses only settings with a topic. Deleting a room frees space.
+        let needs_quota = self.settings.is_some_and(|settings| !settings.topic.is_empty() && !settings.archived);
+        Cost { needs_free_space: self.settings.is_some(), needs_quota, ..Cost::SMALL }
     }
 
     fn authorize(&self, auth: Auth) -> bool {
