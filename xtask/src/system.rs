@@ -216,6 +216,7 @@ pub(crate) const THIRD_PARTY: Needs = Needs {
         (Probe::Program("jq"), "jq"),
         (Probe::Program("turnserver"), "coturn"),
         (Probe::File("/usr/share/unicode/emoji/emoji-test.txt"), "unicode-data"),
+        (Probe::Program("valgrind"), "valgrind"),
     ],
 };
 

@@ -574,3 +574,27 @@ proptest! {
         prop_assert!(appears_in(&name, "`\x07", &shown.text), "{:?}", shown.text);
     }
 }
+
+#[test]
+#[ignore = "third-party"]
+fn work_is_linear_in_webhook_bodies() {
+    let samples = [
+        r#"{"text":"*a* _b_ ~c~ `d` ```e``` <http://a.org|f> <@U1> <!here> :tada: &amp;\n> g\n• h"}"#,
+        r#"{"content":"**a** __b__ ~~c~~ [d](http://a.org) @ann # e\n- f\n|g|\\*"}"#,
+        r#"{"blocks":[{"type":"section","fields":[{"type":"mrkdwn","text":"*a"}]}],"attachments":[{"title":"b"}]}"#,
+        r#"{"alerts":[{"status":"firing","labels":{"alertname":"a"},"annotations":{"summary":"b"}}],"status":"firing"}"#,
+        r#"{"a":[{"token":"b","c":"http://d:e@a.org/?key=f"}]}"#,
+        "text=*a*+%2Ab&payload=%7B%7D",
+        "plain *text* with `marks` @all\n",
+    ];
+    work::assert_linear(&samples.map(Vec::from), 100, |body| drop(parse(body, "")));
+}
+
+#[test]
+#[ignore = "third-party"]
+fn work_is_linear_in_imported_markdown() {
+    let samples = ["**a** _b_ ~~c~~ `d` [e](http://a.org) ![f](g) @ann :tada:\n# h\n> i\n```\nj\n```\n|k|\\*"];
+    work::assert_linear(&samples.map(Vec::from), 60, |text| {
+        Converter::new(&Ann).markdown(&String::from_utf8_lossy(text));
+    });
+}
