@@ -30,7 +30,7 @@ pub(crate) struct Terminal {
 /// Exit code and output of one run.
 pub(crate) struct Ran {
     code: i32,
-    out: String,
+    pub(crate) out: String,
     pub(crate) err: String,
 }
 

@@ -26,7 +26,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Longest wait for the checks. One of them may hang, for example on a backup disk.
 const EXAMINATION_MAX: Duration = Duration::from_secs(60);
 
-/// Prints the state of the servers, after they have run their checks.
+/// Prints the state of the servers, after they have run their checks. It fails unless all is known to be well.
 pub(super) fn health(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
     let begun = Clock::start();
     let mut results = Results::default();
@@ -43,7 +43,14 @@ pub(super) fn health(client: &mut Client, out: &mut Output) -> Result<(), CliErr
     }
     let lines = health_lines(&health, &results, Clock::start().unix_ms());
     out.either(&health_json(&health, &results), &lines.join("\n"));
-    Ok(())
+    if is_healthy(&health, &results) { Ok(()) } else { Err(CliError::Refused("the servers need attention".to_owned())) }
+}
+
+fn is_healthy(health: &Health, results: &Results) -> bool {
+    let has_problem =
+        servers::checks(health, results.findings()).iter().any(|check| check.severity == Severity::Problem);
+    let is_blocked = health.stale || health.paused || DateJump::of(health).is_some();
+    results.is_complete() && !has_problem && !is_blocked && health.nodes.iter().all(|node| node.online)
 }
 
 /// Confirms the date to which the servers' clocks have jumped, after a question unless `yes` is set.
