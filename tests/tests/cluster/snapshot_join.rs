@@ -55,3 +55,25 @@ fn empty_node_joins_by_snapshot_under_load() {
     cluster.finish();
     load.ledger.check(&cluster.nodes);
 }
+
+#[test]
+fn leader_without_space_for_a_snapshot_hands_over() {
+    let mut cluster = Cluster::start_prepared(3, |node| {
+        node.env.push(short_log("128,512"));
+        if node.name == "n1" {
+            // The disk is not low yet, but a temporary file must leave a quarter more than the reserve.
+            let disk = rustix::fs::statvfs(node.dir.parent().unwrap()).unwrap();
+            let free_mib = (disk.f_bavail * disk.f_frsize) >> 20;
+            node.args.extend(["--disk-reserve".into(), format!("{}M", free_mib * 82 / 100)]);
+        }
+    });
+    let mut writer_client = writer_client(&cluster);
+    fill(&mut writer_client, 100, 60_000);
+    purge_log(&Vec::from_iter(&cluster.nodes), &mut writer_client, "scribe");
+
+    cluster.add_node();
+    cluster.wait_voters(4);
+    assert!(cluster.nodes.iter().any(|node| node.printed().contains("sending a snapshot")));
+    assert!(!cluster.nodes[0].printed().contains("sending a snapshot"), "the first leader had the space");
+    cluster.finish();
+}

@@ -392,6 +392,7 @@ fn spawn_membership_tasks(
     let announce = membership::addresses::announce(candidate.raft.clone(), leadership.clone(), own.subscribe());
     fault_latch.guard("announcing this server's address", announce);
     fault_latch.guard("reporting addresses", membership::addresses::report(leadership.clone(), own.subscribe()));
+    task::spawn(membership::key_distribution::remember(leadership.clone(), data.clone()));
     task::spawn(membership::addresses::remember(leadership.clone(), data.clone()));
     task::spawn(membership::addresses::remember_reached(leadership.clone(), data.clone()));
     task::spawn(membership::addresses::visit(leadership.clone(), given));
@@ -467,7 +468,7 @@ impl Consensus {
         )?;
         peers.set_reached_before(data.reached());
         let contact = LeaderContact::new(clock);
-        let network = Network { clock, peers: peers.clone(), log: log.clone(), transfers };
+        let network = Network { clock, peers: peers.clone(), log: log.clone(), transfers: transfers.clone() };
         let me = Member { id: identity.node, address: identity.address.clone(), name: identity.name.clone() };
         let raft = start_raft(identity, &me, network, &log, machine).await?;
         data.begun(identity)?;
@@ -491,6 +492,7 @@ impl Consensus {
         let date = DateGuard::new(leadership.clone(), clocks.clone(), reads.clone(), proposer.clone());
         fault_latch.guard("checking the date", date.clone().monitor());
         task::spawn(monitor::distance::keep_leader_near_majority(raft.clone(), leadership.clone()));
+        task::spawn(monitor::snapshots::hand_over_on_failure(raft.clone(), leadership.clone(), transfers));
         let own = track_own_address(me, listed, identity, listen, &leadership, data, fault_latch);
         let space = Space::new(clock, disk.clone(), fault_latch.clone());
         let queries = Queries::start(&state_path, QUERY_THREADS, fault_latch.clone())?.beside(apply.clone());

@@ -269,7 +269,8 @@ impl Link {
 
     async fn send_snapshot(&self, vote: Vote, content: SnapshotContent) -> Result<PeerReply, Unreachable<TypeConfig>> {
         let _transfer = self.transfers.begin(self.peer.id());
-        let file = tokio::task::spawn_blocking(move || content.into_file()).await.map_err(failed)?.map_err(failed)?;
+        let created = tokio::task::spawn_blocking(move || content.into_file()).await.map_err(failed)?;
+        let file = created.inspect_err(|_| self.transfers.note_failed_creation()).map_err(failed)?;
         tracing::info!(peer = format_args!("{:016x}", self.peer.id()), bytes = file.bytes(), "sending a snapshot");
         // The file may be newer than the snapshot that openraft asked for, so it has its own header.
         let request = PeerRequest::Snapshot { vote: vote_out(&vote), header: header_of(&file) };

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use node_base::env::Clock;
 use node_storage::fault::FaultLatch;
+use tokio::sync::Notify;
 use tokio::time::Instant;
 
 /// Longest time for which log compaction is deferred. The log still holds the text of deleted messages, which must be
@@ -21,6 +22,7 @@ pub(in crate::raft) struct Transfers {
     clock: Clock,
     fault_latch: FaultLatch,
     state: Mutex<State>,
+    creation_failed: Notify,
 }
 
 #[derive(Debug)]
@@ -63,7 +65,7 @@ impl State {
 
 impl Transfers {
     pub(in crate::raft) fn new(clock: Clock, fault_latch: FaultLatch) -> Self {
-        Transfers { clock, fault_latch, state: Mutex::new(State::new(clock.now())) }
+        Transfers { clock, fault_latch, state: Mutex::new(State::new(clock.now())), creation_failed: Notify::new() }
     }
 
     /// Records that a snapshot is being sent to `peer`. The transfer ends when the returned guard is dropped.
@@ -71,6 +73,16 @@ impl Transfers {
         let began = self.clock.now();
         self.state().begin(peer, began);
         Transfer { all: self, peer, began }
+    }
+
+    /// Records that this node could not create the snapshot that a peer needs.
+    pub(super) fn note_failed_creation(&self) {
+        self.creation_failed.notify_waiters();
+    }
+
+    /// Waits for the next call of [`Transfers::note_failed_creation`].
+    pub(in crate::raft) async fn failed_creation(&self) {
+        self.creation_failed.notified().await;
     }
 
     pub(super) fn is_sending_to(&self, peer: u64) -> bool {

@@ -1,5 +1,5 @@
 //! Checks on the running cluster: rollbacks, divergence, forks, clock skew and jumps, distant members,
-//! settings, disk space, the age of the log, and members of another release.
+//! settings, disk space, snapshots, the age of the log, and members of another release.
 
 pub mod alerts;
 pub mod clocks;
@@ -14,4 +14,5 @@ pub mod releases;
 pub mod rollback_guard;
 pub(super) mod self_fence;
 pub mod settings;
+pub(super) mod snapshots;
 pub mod write_check;
