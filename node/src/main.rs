@@ -17,7 +17,7 @@ use node::backup::input::Input;
 use node::backup::restore::CaChoice;
 use node::backup::{BackupError, Takeover, archive, recover, restore, schedule, sealed, weak_passphrase};
 use node::config::args::{
-    AdminCommand, CaCommand, Cli, FilesCommand, MembersCommand, RecordsCommand, RunArgs, RunningNode,
+    AdminCommand, CaCommand, Cli, FilesCommand, MembersCommand, PassphraseCommand, RecordsCommand, RunArgs, RunningNode,
 };
 use node::config::resolved::{Config, data_dir};
 use node::config::web_command::WebCommand;
@@ -27,18 +27,16 @@ use node::operator::admin::{self, AskError, Barrier, Readiness, Request, Rotated
 use node::operator::commands::{Checked, Initialized};
 use node::operator::manage::Manager;
 use node::operator::{
-    calls, commands, confirm, date, doctor, files, logging, manual, push, records, report, setup, web,
+    calls, commands, confirm, date, doctor, files, logging, manual, passphrase, push, records, report, setup, web,
 };
 use node::os::{arguments, service, terminal};
 use node::{import_export, run};
 use node_base::env::Clock;
 use node_base::program;
 use node_base::program::NODE;
-use node_consensus::cluster::export::{export, identity};
-use node_consensus::files::census::counted;
+use node_consensus::cluster::export::export;
 use node_consensus::raft::membership::ca_rotation::RotationError;
 use node_consensus::raft::membership::removal::RemoveError;
-use node_storage::files::Directory;
 use node_storage::no_follow;
 use node_storage::query::StateReader;
 use serde::Serialize;
@@ -169,7 +167,7 @@ fn administer(command: AdminCommand) -> Outcome {
             let initialized = commands::init(&config).map_err(|error| Failure::new(&*error, FAILED))?;
             show(json, &initialized, Initialized::text)
         }
-        AdminCommand::Export { file, node } => export_state(node, &file),
+        AdminCommand::Export { file, without_files, node } => export_state(node, &file, without_files),
         AdminCommand::Import { args, node } => {
             let directory = usable_data_dir(node.data_dir)?;
             // Fails if no node runs, before a large file is read.
@@ -186,7 +184,7 @@ fn administer(command: AdminCommand) -> Outcome {
                 let reason = "with `-`, standard input must be the backup, and not a terminal or the passphrase";
                 return Err(Failure { reason: reason.into(), code: USAGE });
             }
-            let input = Input::open(&file, secret(passphrase_file)?, !without_files)?;
+            let input = Input::open(&file, secret_as_written(passphrase_file)?, !without_files)?;
             if input.has_weak_passphrase() {
                 terminal::complain(format_args!("warning: {}", weak_passphrase::WARNING));
             }
@@ -260,6 +258,14 @@ fn administer(command: AdminCommand) -> Outcome {
             remove_member(&node, member, (wait, now), yes)
         }
         AdminCommand::Files { command } => manage_files(command),
+        AdminCommand::Passphrase { command: PassphraseCommand::Show { node } } => {
+            let shown = passphrase::show(&data_dir(node.data_dir))?;
+            show(node.json, &shown, passphrase::Shown::text)
+        }
+        AdminCommand::Passphrase { command: PassphraseCommand::Change { passphrase_file, yes, node } } => {
+            let shown = passphrase::change(&data_dir(node.data_dir), passphrase_file.as_deref(), yes)?;
+            show(node.json, &shown, passphrase::Shown::text)
+        }
         AdminCommand::Records { command: RecordsCommand::Discard { record, yes, node } } => {
             show(node.json, &records::discard(&data_dir(node.data_dir), record, yes)?, records::discarded)
         }
@@ -329,7 +335,7 @@ fn manage_files(command: FilesCommand) -> Outcome {
         }
         FilesCommand::Import { directory, passphrase_file, node } => {
             let data = usable_data_dir(node.data_dir)?;
-            let passphrase = secret(passphrase_file.or_else(|| admin::passphrase_file(&data)))?;
+            let passphrase = secret_as_written(passphrase_file.or_else(|| admin::passphrase_file(&data)))?;
             show(
                 node.json,
                 &files::import(&data, &directory, passphrase.as_deref().map(String::as_str))?,
@@ -425,57 +431,23 @@ fn staleness(data: &Path) -> (Option<&'static str>, u8) {
 }
 
 /// Writes an export to `file`, or to standard output.
-fn export_state(node: RunningNode, file: &Path) -> Outcome {
+fn export_state(node: RunningNode, file: &Path, without_files: bool) -> Outcome {
     if is_dash(file) && io::stdout().is_terminal() {
         let reason = "an export is not written to a terminal. Redirect standard output, or name a file";
         return Err(Failure { reason: reason.into(), code: USAGE });
     }
     let data = usable_data_dir(node.data_dir)?;
     let (doubt, code) = staleness(&data);
-    let disk = admin::data_disk(&data);
     let state = StateReader::open(&data.join("state.db"))?;
     if let Some(doubt) = doubt {
         terminal::complain(format_args!("warning: the export may lack recent changes: {doubt}"));
     }
-    if is_dash(file) {
-        // A thread, because a pipe that nobody reads blocks the export, while the server's WAL grows.
-        let check_wal = disk.watch();
-        std::thread::spawn(move || {
-            while check_wal().inspect_err(|error| terminal::complain(error)).is_ok() {
-                std::thread::park_timeout(Duration::from_secs(1));
-            }
-            terminal::flush();
-            std::process::exit(FAILED.into());
-        });
-        let check_wal = disk.watch();
-        let (exported, attached) =
-            import_export::export::write(&state, io::stdout().lock(), || disk.check_stdout(1).and(check_wal()))?;
-        if let Some(warning) = exported.warning() {
-            terminal::complain(warning);
-        }
-        if !attached.is_empty() {
-            terminal::complain("warning: a pipe cannot hold the attached files. Name a file to export them too");
-        }
-        return Ok(code);
+    let file = (!is_dash(file)).then_some(file);
+    let exported = import_export::export::run(&data, &state, import_export::export::Options { file, without_files })?;
+    if let Some(file) = file {
+        show(node.json, &exported, |exported| import_export::export::text(exported, file))?;
     }
-    let (exported, attached) = import_export::export::write_file(&state, file, &disk)?;
-    if let Some(warning) = exported.warning() {
-        terminal::complain(warning);
-    }
-    let mut text = format!("Exported {} to {}.", exported.counts, file.display());
-    let mut missing = 0;
-    if !attached.is_empty() {
-        let from = Directory::of_node(&data, &identity(&data)?.cluster_id);
-        let to = import_export::export::files_beside(file);
-        missing = import_export::export::write_files(&attached, &from, &to)?;
-        text.push_str(&format!(" The attached files are in {}.", to.display()));
-    }
-    show(node.json, &exported, |_| text)?;
-    if missing > 0 {
-        let reason =
-            format!("the export lacks {}, which this server does not have: see `{NODE} status`", counted(missing));
-        return Err(Failure { reason, code: FAILED });
-    }
+    import_export::export::require_complete(&exported)?;
     Ok(code)
 }
 
@@ -525,6 +497,11 @@ fn back_up(node: RunningNode, file: &Path, passphrase_file: Option<PathBuf>, opt
 /// Reads the passphrase in a file, if one is given.
 fn secret(file: Option<PathBuf>) -> Result<Option<Zeroizing<String>>, BackupError> {
     file.map(|file| sealed::passphrase(&file)).transpose()
+}
+
+/// Like [`secret`], for a passphrase that opens a backup.
+fn secret_as_written(file: Option<PathBuf>) -> Result<Option<Zeroizing<String>>, BackupError> {
+    file.map(|file| sealed::passphrase_as_written(&file)).transpose()
 }
 
 /// Prints an answer as JSON or as text.

@@ -1,7 +1,7 @@
 //! A node's lifecycle, in order: signals, data directory, sockets, membership, Raft, service, transport, and graceful
 //! shutdown.
 
-use std::io;
+use std::io::{self, IsTerminal as _};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
@@ -38,11 +38,14 @@ use tokio::task::JoinHandle;
 use wire::replication::command::Command;
 use wire::replication::join::JoinRefusal;
 
+use crate::backup::passphrase::file::{MERGED, PassphraseFile};
+use crate::backup::passphrase::keeper::{self, Generation, Keeper, PassphraseError};
 use crate::backup::schedule::{Pruning, Schedule};
 use crate::backup::{BackupError, advice, download};
 use crate::bootstrap::rejoin::{self, rejoin};
-use crate::bootstrap::{BootstrapError, Progress, RemovedError, bootstrap_or_join, replaced, wait_for_disk};
-use crate::cluster_records::Records;
+use crate::bootstrap::second_cluster::{self, SecondCluster};
+use crate::bootstrap::{BootstrapError, Progress, RemovedError, bootstrap_or_join, lost, replaced, wait_for_disk};
+use crate::cluster_records::{RecordError, Records};
 use crate::config::listed::cluster_wide;
 use crate::config::resolved::Config;
 use crate::connection::bridge::{self, CallReplies};
@@ -132,6 +135,9 @@ pub enum RunError {
     /// An operator removed this node from its cluster.
     #[error(transparent)]
     Removed(#[from] RemovedError),
+    /// The node has created a cluster at the address of another cluster's member.
+    #[error(transparent)]
+    SecondCluster(#[from] SecondCluster),
     /// A recovered or restored server has removed this node, which reaches no majority of its old cluster.
     #[error(
         "this server was removed from cluster {cluster} by `{NODE} recover` or `{NODE} restore` on {} at {}, and \
@@ -238,7 +244,8 @@ impl RunError {
             RunError::Consensus(
                 raft::StartError::State(OpenError::Newer { .. })
                 | raft::StartError::Log(log_store::OpenError::Newer { .. }),
-            ) => true,
+            )
+            | RunError::SecondCluster(_) => true,
             // A port may become free, and an address may come late from DHCP.
             RunError::Listen(error) => error.source.kind() == io::ErrorKind::PermissionDenied,
             _ => false,
@@ -475,8 +482,21 @@ async fn serve(
         consensus.date.check().await;
     }
     let consensus = Arc::new(consensus);
-    let downloads = downloads(&config, &consensus, &data);
     let records = Records::start(consensus.clone(), data.clone(), &fault_latch);
+    let configured = config.backups.as_ref().and_then(|plan| plan.passphrase_file.clone());
+    let passphrase_file = PassphraseFile::new(configured, data.path());
+    let allows_download = config.backups.as_ref().is_some_and(|plan| plan.allows_download);
+    let downloads = allows_download.then(|| http::Downloads::new(consensus.clone(), passphrase_file.clone()));
+    let parts = keeper::Parts {
+        consensus: consensus.clone(),
+        records: records.clone(),
+        data: data.clone(),
+        file: passphrase_file,
+        generation: passphrase_generation(&config),
+        entropy,
+    };
+    let passphrase = Keeper::start(parts, &fault_latch);
+    task::spawn(lost::erase_when_due(consensus.clone(), data.path().to_owned()));
     let outbound = Outbound::new(config.outbound.clone());
     let parts = web_identity::Parts {
         peers: config.peers.clone(),
@@ -592,7 +612,7 @@ async fn serve(
     let schedule = config.backups.clone().map(|plan| {
         let name = format!("{}-{:016x}", identity.name, identity.node);
         let disk = consensus.space.disk().clone();
-        Schedule::start(clock, plan, disk, &name, fault_latch.clone(), backup_barrier(&consensus))
+        Schedule::start(clock, plan, disk, &name, fault_latch.clone(), backup_barrier(&consensus, &passphrase))
     });
     let schedule = schedule.transpose().map_err(RunError::Thread)?;
     if let Some(schedule) = &schedule {
@@ -615,6 +635,7 @@ async fn serve(
         push,
         turn,
         schedule,
+        passphrase,
         admin_http: admin_http.as_ref().and_then(|listener| listener.local_addr().ok()),
         leaving: AtomicBool::new(false),
         checks: Checks::default(),
@@ -630,7 +651,7 @@ async fn serve(
 
 /// Stores the first policy of a cluster, before any client is served and before another node can join.
 async fn seed_policy(consensus: &Consensus, config: &Config) -> Result<(), ProposeError> {
-    let values = config.policy.map(|(setting, flag)| (setting, flag.unwrap_or(setting.default_value())));
+    let values = config.initial_policy();
     let is_seeded = move |reader: &StateReader| {
         values.iter().try_fold(true, |all, &(setting, _)| Ok(all && reader.policy(setting)?.is_some()))
     };
@@ -681,7 +702,9 @@ async fn supervise(
             if running.data.erase_ca_keys()? {
                 tracing::info!("deleted the local CA key");
             }
-            let _ = std::fs::remove_file(running.data.file(passphrase::FILE));
+            for file in [passphrase::FILE, MERGED] {
+                let _ = std::fs::remove_file(running.data.file(file));
+            }
             // The removal may have been requested over this node's socket, whose client still waits for the answer.
             administered.idle().await;
             let config = running.config.lock().unwrap_or_else(PoisonError::into_inner).clone();
@@ -735,6 +758,9 @@ async fn wait_for_end(
     signals: &mut Signals,
 ) -> Result<End, RunError> {
     let consensus = &running.consensus;
+    let is_real_site = running.config.lock().unwrap_or_else(PoisonError::into_inner).first_run;
+    let second_cluster =
+        second_cluster::detect(running.clock, consensus, &running.chains, &running.identity, running.data.path());
     tokio::select! {
         biased;
         raised = fault_latch.raised() => Err(raised.into()),
@@ -755,6 +781,7 @@ async fn wait_for_end(
             by: Box::new(by),
             directory: running.data.path().to_owned(),
         }),
+        second = second_cluster, if is_real_site => Err(second.into()),
         () = data_dir_gone(running.data.clone()) => Err(RunError::Fenced(format!(
             "its data directory {} was deleted or moved away while it ran, and what it stores would be gone with it. \
              If it was moved, put it back and start again. If it is lost, start here with the command that `{NODE} \
@@ -773,16 +800,14 @@ async fn wait_for_end(
     }
 }
 
-/// Sets up the download of backups, if the operator allows it.
-fn downloads(config: &Config, consensus: &Arc<Consensus>, data: &DataDir) -> Option<Arc<http::Downloads>> {
-    let plan = config.backups.as_ref().filter(|plan| plan.allows_download)?;
-    let Some(passphrase_file) = plan.passphrase_file.clone().or_else(|| passphrase::file(data.path())) else {
-        tracing::warn!(
-            "--backup-download has no effect, because a download must be encrypted: set --backup-passphrase-file"
-        );
-        return None;
-    };
-    Some(http::Downloads::new(consensus.clone(), passphrase_file))
+fn passphrase_generation(config: &Config) -> Generation {
+    if !config.first_run || config.backups.is_none() {
+        Generation::Never
+    } else if io::stdout().is_terminal() {
+        Generation::Always
+    } else {
+        Generation::IfNew
+    }
 }
 
 /// Makes a backup whenever an administrator asks for one.
@@ -797,20 +822,36 @@ async fn follow_backup_requests(mut roster: watch::Receiver<Roster>, schedule: S
 }
 
 /// The barrier of [`Schedule::start`], for a thread outside of the runtime.
-fn backup_barrier(consensus: &Arc<Consensus>) -> impl Fn(bool) -> Result<Pruning, BackupError> + Send + use<> {
+fn backup_barrier(
+    consensus: &Arc<Consensus>,
+    passphrase: &Arc<Keeper>,
+) -> impl Fn(bool) -> Result<Pruning, BackupError> + Send + use<> {
     let runtime = tokio::runtime::Handle::current();
     let consensus = Arc::downgrade(consensus);
+    let passphrase = Arc::downgrade(passphrase);
     move |needs_files| {
         let consensus = consensus.upgrade().ok_or(BackupError::Stale)?;
+        let passphrase = passphrase.upgrade().ok_or(BackupError::Stale)?;
         let (done, answer) = tokio::sync::oneshot::channel();
-        runtime.spawn(async move { done.send(prepare_backup(&consensus, needs_files).await) });
+        runtime.spawn(async move { done.send(prepare_backup(&consensus, &passphrase, needs_files).await) });
         answer.blocking_recv().unwrap_or(Err(BackupError::Stale))
     }
 }
 
-async fn prepare_backup(consensus: &Consensus, needs_files: bool) -> Result<Pruning, BackupError> {
+async fn prepare_backup(consensus: &Consensus, passphrase: &Keeper, needs_files: bool) -> Result<Pruning, BackupError> {
     if !consensus.is_current().await {
         return Err(BackupError::Stale);
+    }
+    match passphrase.merge().await {
+        Err(PassphraseError::Record(RecordError::AwaitsKey)) if !consensus.leadership.votes() => {
+            return Err(BackupError::NoVote);
+        }
+        Err(PassphraseError::Record(
+            RecordError::AwaitsKey | RecordError::Conflict | RecordError::NoMajority { .. } | RecordError::Propose(_),
+        )) => return Err(BackupError::Stale),
+        // A backup under the previous passphrase is better than none.
+        Err(error) => tracing::warn!(%error, "the recovery passphrase may be outdated"),
+        Ok(()) => {}
     }
     if needs_files {
         consensus.files.check_caught_up().await.map_err(BackupError::Copying)?;

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use node_base::env::day;
 use node_base::program::{self, NODE};
 use node_consensus::cluster::identity::Identity;
-use node_consensus::cluster::passphrase;
 
 use super::archive::{self, Manifest};
+use super::passphrase::file::PassphraseFile;
 use crate::config::resolved::Config;
 use crate::os::terminal::shell_word;
 
@@ -36,9 +36,9 @@ pub fn restore_instructions(config: &Config, identity: &Identity) -> String {
         );
     };
 
-    // A passphrase in the data directory, as `node setup` stores it, moves with the other files.
-    let configured = plan.passphrase_file.as_ref().and_then(|file| std::path::absolute(file).ok());
-    let passphrase_file = configured.or_else(|| passphrase::file(&data));
+    // A passphrase in the data directory moves with the other files.
+    let in_use = PassphraseFile::new(plan.passphrase_file.clone(), &data).in_use();
+    let passphrase_file = in_use.and_then(|file| std::path::absolute(file).ok());
     let moved = passphrase_file.as_ref().and_then(|file| file.strip_prefix(&data).ok()).map(|name| damaged.join(name));
 
     // `sudo -i` changes the working directory.
@@ -49,11 +49,7 @@ pub fn restore_instructions(config: &Config, identity: &Identity) -> String {
     {
         restore += &format!(" --passphrase-file {}", word(passphrase_file));
     }
-    let mut commands = vec![move_away, restore];
-    // The next backup needs the passphrase in its old place.
-    if let Some((from, to)) = moved.zip(passphrase_file) {
-        commands.push(format!("cp -p {} {}", word(&from), word(&to)));
-    }
+    let commands = [move_away, restore];
     format!(
         "Its newest intact backup is from {}, and later messages are lost. Stop the server, run these commands in a root \
          shell (`sudo -i`), and start it again:\n  {}",

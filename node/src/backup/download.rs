@@ -15,6 +15,7 @@ use zip::CompressionMethod;
 use zip::write::{SimpleFileOptions, ZipWriter};
 
 use super::archive::{self, FileEncryption, Options, Written};
+use super::passphrase::file::PassphraseFile;
 use super::{BackupError, sealed, weak_passphrase};
 
 /// Subdirectory of the data directory that holds a download until it is sent.
@@ -45,8 +46,8 @@ pub fn remove_leftovers(data: &Path) {
 ///
 /// # Errors
 /// The passphrase is unreadable or easy to guess.
-pub fn strong_passphrase(file: &Path) -> Result<Zeroizing<String>, BackupError> {
-    let passphrase = sealed::passphrase(file)?;
+pub fn strong_passphrase(file: &PassphraseFile) -> Result<Zeroizing<String>, BackupError> {
+    let passphrase = sealed::passphrase(&file.in_use().ok_or(BackupError::NoPassphrase)?)?;
     if weak_passphrase::is_weak(&passphrase) {
         return Err(BackupError::Passphrase(
             "the recovery passphrase is too easy to guess for a backup that leaves the server. Ask the operator to change it",
@@ -60,7 +61,7 @@ impl Download {
     ///
     /// # Errors
     /// The passphrase is unreadable or easy to guess, the disk is too full, an attachment is missing, or the state cannot be read.
-    pub fn prepare(disk: &DataDisk, passphrase_file: &Path) -> Result<Download, BackupError> {
+    pub fn prepare(disk: &DataDisk, passphrase_file: &PassphraseFile) -> Result<Download, BackupError> {
         let passphrase = strong_passphrase(passphrase_file)?;
         remove_leftovers(disk.data());
         let staged = Staged(disk.data().join(STAGED));

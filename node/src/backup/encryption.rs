@@ -5,7 +5,6 @@
 
 use std::fs::File;
 use std::io::{self, Read, Write as _};
-use std::iter;
 
 use aead_stream::{NewStream as _, StreamBE32, StreamPrimitive as _};
 use chacha20poly1305::XChaCha20Poly1305;
@@ -27,11 +26,14 @@ const FSYNC_CHUNKS: u32 = 16;
 /// counter and 1 to mark the last chunk.
 const NONCE_BYTES: usize = 19;
 
-/// The passphrases to try when a backup is opened with `typed`: first that text, and then its
-/// [normal form](passphrase::normalize) if that differs.
+/// The passphrases to try when a backup is opened with `typed`: first that text, then its [visible part](sealed::visible),
+/// and then its [normal form](passphrase::normalize).
 pub(super) fn spellings(typed: &str) -> impl Iterator<Item = Zeroizing<String>> {
-    let normalized = passphrase::normalize(typed).map(Zeroizing::new).filter(|normalized| normalized.as_str() != typed);
-    iter::once(Zeroizing::new(typed.to_owned())).chain(normalized)
+    let visible = sealed::visible(typed);
+    let mut spellings = vec![typed.to_owned(), visible.to_owned()];
+    spellings.extend(passphrase::normalize(visible));
+    spellings.dedup();
+    spellings.into_iter().map(Zeroizing::new)
 }
 
 /// The key for the backups of one cluster under one passphrase.

@@ -113,7 +113,7 @@ fn find_key(typed: &str, manifest: &Manifest, envelope: &Envelope) -> Result<(Ze
         }
     }
     Err(BackupError::Passphrase(
-        "the passphrase does not open this backup, or its cluster id was changed. Check it for typing errors: if `setup` \
+        "the passphrase does not open this backup, or its cluster id was changed. Check it for typing errors: if Samira \
          has printed it, it has six groups of four characters",
     ))
 }

@@ -4,6 +4,7 @@
 //! * [`files`]: the attachments of a backup, and the commands that check and import them.
 //! * [`schedule`]: scheduled backups and their retention.
 //! * [`destination`]: the backup directory, on a removable disk or a network share.
+//! * [`passphrase`]: the recovery passphrase, which all servers share.
 //! * [`sealed`]: passphrase encryption of the keys in a backup.
 //! * [`weak_passphrase`]: refuses a new passphrase that is easy to guess.
 //! * [`encryption`]: encryption of a whole backup, and of its attachments.
@@ -37,6 +38,7 @@ pub mod download;
 mod encryption;
 pub mod files;
 pub mod input;
+pub mod passphrase;
 pub mod recover;
 pub mod restore;
 pub mod schedule;
@@ -185,6 +187,9 @@ pub enum BackupError {
     /// The passphrase is missing or wrong, or is new and too weak.
     #[error("{0}")]
     Passphrase(&'static str),
+    /// The default backups are never made readable, and the cluster has no passphrase.
+    #[error("this cluster has no recovery passphrase to encrypt it. `{NODE} passphrase change` creates one")]
+    NoPassphrase,
     /// The caller did not approve the [`Takeover`], and returned this error.
     #[error(transparent)]
     Declined(Box<dyn std::error::Error + Send + Sync>),

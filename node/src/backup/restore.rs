@@ -29,7 +29,6 @@ use super::input::Input;
 use super::takeover::{self, Successor};
 use super::{BackupError, Takeover, chown_to_directory_owner, destination, files, open_data_dir};
 use crate::config::resolved::{PORT_DEFAULT, default_name};
-use crate::os::service;
 
 /// Name of the state until the restore is confirmed. An operator who presses Ctrl-C at the prompt leaves it behind.
 const STAGED: &str = "restoring.db";
@@ -188,7 +187,7 @@ pub fn restore<E: std::error::Error + Send + Sync + 'static>(
         ..identity
     })?;
     // Whoever stole the old CA has the old passphrase too.
-    if let Some(passphrase) = passphrase.filter(|_| same_ca && service::runs_in(directory)) {
+    if let Some(passphrase) = passphrase.filter(|_| same_ca) {
         data.save_passphrase(&passphrase)?;
     }
     undo.0 = None;

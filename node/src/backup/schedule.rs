@@ -15,7 +15,6 @@ use std::{fs, io, thread};
 use node_base::causes::causes;
 use node_base::env::{Clock, day, utc};
 use node_consensus::cluster::identity::IDENTITY;
-use node_consensus::cluster::passphrase;
 use node_consensus::files::census::counted;
 use node_storage::fault::FaultLatch;
 use node_storage::free_space::{DataDisk, is_on_data_disk};
@@ -25,6 +24,7 @@ use wire::v2::admin::BackupState;
 
 use super::archive::{self, FileEncryption, Manifest, Options, Source};
 use super::destination::{self, Temporary};
+use super::passphrase::file::PassphraseFile;
 use super::{BackupError, sealed, weak_passphrase};
 use crate::config::resolved::BackupPlan;
 
@@ -83,6 +83,9 @@ pub struct BackupStatus {
     /// Whether the newest backup is on the file system of the data directory.
     #[serde(default)]
     pub on_data_disk: bool,
+    /// Whether no operator has chosen the directory, which is then beside the data directory.
+    #[serde(default)]
+    pub is_default: bool,
     /// Whether backups are encrypted, and hold the keys.
     #[serde(default)]
     pub has_passphrase: bool,
@@ -131,7 +134,9 @@ impl BackupStatus {
                 counted(*count)
             ));
         }
-        let Some(failure) = &self.failure else { return self.on_data_disk.then(|| ON_DATA_DISK.to_owned()) };
+        // In a directory that an operator has chosen, this often means that its disk is not mounted.
+        let is_misplaced = self.on_data_disk && !self.is_default;
+        let Some(failure) = &self.failure else { return is_misplaced.then(|| ON_DATA_DISK.to_owned()) };
         let since = if self.newest.is_some() { "The newest one is overdue" } else { "There is none yet" };
         Some(format!("a backup failed: {failure}. {since}; the server keeps trying"))
     }
@@ -164,7 +169,7 @@ impl Schedule {
     /// The system refused the thread.
     pub fn start(
         clock: Clock,
-        mut plan: BackupPlan,
+        plan: BackupPlan,
         disk: DataDisk,
         name: &str,
         fault_latch: FaultLatch,
@@ -172,10 +177,9 @@ impl Schedule {
     ) -> io::Result<Schedule> {
         // `node doctor` looks for the newest file, from another working directory.
         let directory = std::path::absolute(plan.directory.join(name))?;
-        plan.passphrase_file = plan.passphrase_file.or_else(|| passphrase::file(disk.data()));
         let state = Mutex::new(BackupStatus {
             every_s: plan.every.as_secs(),
-            has_passphrase: plan.passphrase_file.is_some(),
+            is_default: plan.is_default,
             ..BackupStatus::default()
         });
         let (requests, requested) = mpsc::sync_channel(1);
@@ -197,16 +201,14 @@ impl Schedule {
         self.lock().clone()
     }
 
-    /// Absolute path of the file with the passphrase, if the backups have one.
-    pub fn passphrase_file(&self) -> Option<PathBuf> {
-        std::path::absolute(self.inner.plan.passphrase_file.as_ref()?).ok()
-    }
-
     /// Reads the passphrase again, for [`BackupStatus::has_weak_passphrase`]. The status itself reads no file, because it
     /// must answer while a disk hangs.
     pub fn review_passphrase(&self) {
-        let is_weak = self.inner.plan.passphrase_file.as_deref().is_some_and(weak_passphrase::is_in);
-        self.lock().has_weak_passphrase = is_weak;
+        let file = self.inner.passphrase_file();
+        let is_weak = file.as_deref().is_some_and(weak_passphrase::is_in);
+        let mut status = self.lock();
+        status.has_passphrase = file.is_some();
+        status.has_weak_passphrase = is_weak;
     }
 
     /// A warning if the passphrase is easy to guess. It is apart from [`BackupStatus::warning`], because the backups work.
@@ -238,10 +240,10 @@ impl Schedule {
             self.lock().is_on_schedule = false;
             // Before a backup is due, only an administrator's request or its retry ends the wait.
             let is_requested = self.inner.clock.monotonic() < due;
-            self.review_passphrase();
             let waits_for_files =
                 self.lock().newest.is_none() && self.inner.clock.monotonic() - started < self.inner.plan.every;
             let made = barrier(waits_for_files).and_then(|pruning| {
+                self.review_passphrase();
                 self.lock().is_running = true;
                 if is_requested {
                     return self.inner.back_up_on_request(&mut extra);
@@ -298,8 +300,11 @@ impl Schedule {
 /// # Errors
 /// The planned directory is missing, unmounted or not writable, or the passphrase cannot be read, or is new and weak.
 pub fn check(plan: &BackupPlan, data: &Path) -> Result<(), BackupError> {
-    destination::check(&plan.directory, data)?;
-    Temporary::probe(&plan.directory)?;
+    // The server creates the default directory.
+    if !plan.is_default {
+        destination::check(&plan.directory, data)?;
+        Temporary::probe(&plan.directory)?;
+    }
     let Some(file) = &plan.passphrase_file else { return Ok(()) };
     let passphrase = sealed::passphrase(file)?;
     // Without a server it is not known yet whether the passphrase is new, because it may be that of a cluster to join.
@@ -310,6 +315,10 @@ pub fn check(plan: &BackupPlan, data: &Path) -> Result<(), BackupError> {
 }
 
 impl Inner {
+    fn passphrase_file(&self) -> Option<PathBuf> {
+        PassphraseFile::new(self.plan.passphrase_file.clone(), self.disk.data()).in_use()
+    }
+
     /// Time until the next backup is due, by the date of the newest. A date in the future does not count, because a clock
     /// was wrong then.
     fn until_due(&self, newest: Option<&CompletedBackup>) -> Duration {
@@ -350,9 +359,17 @@ impl Inner {
 
     /// Makes a backup, and deletes up to `deletions_max` older ones that exceed the planned number.
     fn back_up(&self, deletions_max: usize) -> Result<CompletedBackup, BackupError> {
+        let passphrase = self.passphrase_file().as_deref().map(sealed::passphrase).transpose()?;
+        if self.plan.is_default {
+            // The data directory may be the only place on an encrypted disk.
+            if passphrase.is_none() {
+                return Err(BackupError::NoPassphrase);
+            }
+            let directory = &self.plan.directory;
+            no_follow::make_private_directory(directory).map_err(BackupError::write(directory))?;
+        }
         destination::check(&self.plan.directory, self.disk.data())?;
         no_follow::make_private_directory(&self.directory).map_err(BackupError::write(&self.directory))?;
-        let passphrase = self.plan.passphrase_file.as_deref().map(sealed::passphrase).transpose()?;
         if let Some(passphrase) = &passphrase {
             weak_passphrase::check_scheduled(passphrase, self.disk.data(), &self.plan.directory)?;
         }
@@ -410,7 +427,7 @@ impl Inner {
 
     /// Backups that have nothing that a backup up to the log `index` lacks, or one that is made now. The oldest is first.
     fn superseded(&self, index: Option<u64>) -> Result<Vec<CompletedBackup>, BackupError> {
-        let source = Source::open(self.disk.data(), self.plan.passphrase_file.is_some())?;
+        let source = Source::open(self.disk.data(), self.passphrase_file().is_some())?;
         let index = index.map_or_else(|| source.index(), Ok)?;
         let mut found = Vec::new();
         for file in self.files() {
@@ -482,6 +499,7 @@ mod tests {
             keep: 2,
             passphrase_file: None,
             allows_download: false,
+            is_default: false,
         };
         let clock = Clock::manual(1_797_759_000_000);
         Inner {

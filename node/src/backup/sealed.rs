@@ -58,19 +58,39 @@ impl Sealed {
     }
 }
 
-/// Reads a passphrase, the first line of a file or of standard input (`-`).
+/// Reads a passphrase, the first line of a file or of standard input (`-`), without what a person cannot see of it.
 ///
 /// # Errors
 /// The file cannot be read, or the line is empty.
 pub fn passphrase(path: &Path) -> Result<Zeroizing<String>, BackupError> {
+    Ok(Zeroizing::new(visible(&passphrase_as_written(path)?).to_owned()))
+}
+
+/// `line` without a byte order mark and the spaces around it.
+pub(super) fn visible(line: &str) -> &str {
+    line.trim_start_matches('\u{feff}').trim()
+}
+
+/// Like [`passphrase`], with the invisible characters. Releases before 0.3.0 have encrypted backups with those.
+///
+/// # Errors
+/// The file cannot be read, or the line is empty.
+pub fn passphrase_as_written(path: &Path) -> Result<Zeroizing<String>, BackupError> {
     let mut line = Zeroizing::new(String::new());
     let read = match path.to_str() {
         Some("-") => io::stdin().lock().read_line(&mut line),
         _ => File::open(path).and_then(|file| BufReader::new(file).read_line(&mut line)),
     };
-    read.map_err(BackupError::file(path))?;
+    read.map_err(|error| match error.kind() {
+        io::ErrorKind::InvalidData => {
+            BackupError::Passphrase("the passphrase is not UTF-8: save its file in that encoding")
+        }
+        _ => BackupError::file(path)(error),
+    })?;
     match line.trim_end_matches(['\r', '\n']) {
-        "" => Err(BackupError::Passphrase("the passphrase is empty: write it into the first line of its file")),
+        line if visible(line).is_empty() => {
+            Err(BackupError::Passphrase("the passphrase is empty: write it into the first line of its file"))
+        }
         line => Ok(Zeroizing::new(line.to_owned())),
     }
 }

@@ -4,12 +4,16 @@
 //! * [`rejoin`]: a node whose databases are lost.
 //! * [`replaced`]: a node whose machine has replaced it while its disk was not mounted.
 //! * `old_servers`: a node that was restored or recovered.
+//! * [`lost`]: the files that a rejoin has set aside.
+//! * [`second_cluster`]: a node that has created a cluster in place of its own.
 
 mod declarative;
+pub mod lost;
 mod old_servers;
 mod peers;
 pub mod rejoin;
 pub mod replaced;
+pub mod second_cluster;
 
 use std::fmt::Display;
 use std::net::{IpAddr, SocketAddr, UdpSocket};

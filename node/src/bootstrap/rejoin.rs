@@ -21,13 +21,14 @@ use node_base::task;
 use node_consensus::cluster::identity::{DataDir, Identity, IdentityError};
 use node_consensus::quic::join_client::{JoinError, ca_of_member};
 use node_consensus::trust::cross_signature::Purpose;
-use node_consensus::trust::fingerprint::{Fingerprint, Pin};
+use node_consensus::trust::fingerprint::Pin;
 use node_consensus::trust::join_code::JoinCode;
 use node_storage::fault::Damage;
 use tokio::task::AbortHandle;
 use wire::replication::encode;
 use wire::replication::join::JoinRefusal;
 
+use crate::bootstrap::lost::{self, LOST};
 use crate::bootstrap::{BootstrapError, JoiningNode, Progress, join};
 use crate::config::resolved::Config;
 use crate::network::listen::{self, Bound};
@@ -38,14 +39,11 @@ const STAGED: &str = "new";
 /// File with the cross-signature that the new identity shows, in that directory.
 const SHOWN: &str = "shown-endorsement";
 
-/// Name prefix of the directories with the old files. The id of the old node follows.
-const LOST: &str = "lost-";
-
 /// File with a description of damage that was found while the node ran.
 const DAMAGE: &str = "damage";
 
 /// Name prefixes of all files that belong to an identity. Other files are the operator's.
-const IDENTITY_FILES: [&str; 17] = [
+const IDENTITY_FILES: [&str; 18] = [
     "ca.",
     DAMAGE,
     "endorsed",
@@ -53,6 +51,7 @@ const IDENTITY_FILES: [&str; 17] = [
     "joining.json",
     "log.db",
     "log.mark",
+    node_consensus::cluster::member_keys::MEMBER_KEYS,
     "next-",
     "node.crt",
     "node.json",
@@ -147,8 +146,7 @@ pub async fn rejoin(
 
 /// Pin of the CA after a rotation that this node has missed, from a member whose key it knows without its databases.
 async fn rotated_pin(data: &DataDir, old: &Identity, peers: &[String]) -> Result<Option<Pin>, IdentityError> {
-    let signers = data.cross_signatures()?.into_iter().filter_map(|it| Fingerprint::of_certificate(&it.by.into()));
-    let keys = Vec::from_iter(signers.chain(old.known_peers.values().copied()));
+    let keys = data.member_keys(old)?;
     let own = data.pin()?;
     let pins = join_all(peers.iter().map(|peer| ca_of_member(peer, own, &keys))).await;
     Ok(pins.into_iter().flatten().find(|pin| *pin != own))
@@ -182,8 +180,7 @@ fn reject_clients(listener: &TcpListener) -> Option<AbortHandle> {
 }
 
 fn refuse_too_many_losses(data: &DataDir) -> Result<(), BootstrapError> {
-    let entries = fs::read_dir(data.path()).into_iter().flatten().flatten();
-    if entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(LOST)).count() >= LOSSES_MAX {
+    if lost::directories(data.path()).len() >= LOSSES_MAX {
         return Err(BootstrapError::TooManyLosses { lost: data.file(&format!("{LOST}*")) });
     }
     Ok(())

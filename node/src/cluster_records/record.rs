@@ -31,6 +31,8 @@ pub enum RecordId {
     DirectoryCertificate = 8,
     /// The URLs and the secret of the TURN relay for calls
     Turn = 9,
+    /// The recovery passphrase, which encrypts the backups
+    Passphrase = 10,
 }
 
 impl fmt::Display for RecordId {

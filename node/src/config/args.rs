@@ -140,6 +140,12 @@ pub enum AdminCommand {
         #[command(subcommand)]
         command: FilesCommand,
     },
+    /// Show or change the recovery passphrase, which encrypts the backups
+    Passphrase {
+        /// Command for the passphrase.
+        #[command(subcommand)]
+        command: PassphraseCommand,
+    },
     /// Repair the settings and keys that all servers share
     Records {
         /// Command for the cluster records.
@@ -232,6 +238,9 @@ pub enum AdminCommand {
         /// New file to write, or `-` for standard output. It holds all messages and the password hashes
         #[arg(value_name = "FILE", default_value = "-")]
         file: PathBuf,
+        /// Leave out the attached files. An export to standard output cannot hold them
+        #[arg(long)]
+        without_files: bool,
         /// Data directory of the node.
         #[command(flatten)]
         node: RunningNode,
@@ -258,7 +267,7 @@ pub enum AdminCommand {
         #[command(flatten)]
         node: RunningNode,
         /// Encrypt the backup with the passphrase in this file (`-` for standard input), and include the keys, so that links and
-        /// certificates survive a restore [default: that of the scheduled backups, if they have one]
+        /// certificates survive a restore [default: the recovery passphrase]
         #[arg(long, value_name = "FILE")]
         passphrase_file: Option<PathBuf>,
         /// Replace FILE even if it is a backup of another cluster, or has data or keys that the new one lacks
@@ -392,7 +401,7 @@ pub enum FilesCommand {
         /// Directory to read. Only files with the right SHA-256 are taken
         #[arg(value_name = "DIR")]
         directory: PathBuf,
-        /// File with the passphrase of an encrypted backup [default: that of the scheduled backups, if they have one]
+        /// File with the passphrase of an encrypted backup [default: the recovery passphrase]
         #[arg(long, value_name = "FILE")]
         passphrase_file: Option<PathBuf>,
         /// Data directory of the node.
@@ -401,6 +410,29 @@ pub enum FilesCommand {
     },
     /// Give up the files that no server has any more. Their messages stay
     Forget {
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
+    },
+}
+
+/// Commands for the recovery passphrase.
+#[derive(Debug, Subcommand)]
+pub enum PassphraseCommand {
+    /// Print the passphrase, to write it down
+    Show {
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
+    },
+    /// Give all servers a new passphrase. Older backups still need the old one
+    Change {
+        /// File with the new passphrase; `-` reads it from standard input [default: generate one]
+        #[arg(long, value_name = "FILE")]
+        passphrase_file: Option<PathBuf>,
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
@@ -626,14 +658,14 @@ pub struct RunArgs {
     #[arg(long, env = "SAMIRA_SERIAL", value_name = "LINK", value_delimiter = ',', help_heading = "Clients")]
     #[arg(value_parser = item::<Serial>)]
     pub serial: Option<Vec<Serial>>,
-    /// Who may sign up in a new cluster; `policy set` changes it later [default: open]
+    /// Who may sign up in a new cluster; `policy set` changes it later [default: invitation, and on loopback open]
     #[arg(long, env = "SAMIRA_SIGNUP", value_enum, help_heading = "Policy of a new cluster")]
     pub signup: Option<Signup>,
     /// File with a password of at least 16 characters, for the administrator `admin` of a new cluster [default: none]
     #[arg(long, env = "SAMIRA_ADMIN_PASSWORD_FILE", value_name = "FILE", help_heading = "Policy of a new cluster")]
     pub admin_password_file: Option<PathBuf>,
     /// How a legacy gRPC caller without a token is recognised: by the connection on which it logged in, and on this machine also
-    /// by the next one after a server has died; by the address from which it logged in; or not at all [default: failover]
+    /// by the same local user's next one after a server has died; by the address from which it logged in; or not at all [default: failover]
     #[arg(long, env = "SAMIRA_LEGACY_GRPC", value_enum, help_heading = "Clients")]
     pub legacy_grpc: Option<LegacyGrpc>,
     /// Days after which a new cluster logs an unused device out, 0 for never; `policy set` changes it later [default: 90]
@@ -669,7 +701,8 @@ pub struct RunArgs {
     #[arg(long, env = "SAMIRA_ACCOUNT_QUOTA", value_name = "SIZE", help_heading = "Limits")]
     #[serde(deserialize_with = "written")]
     pub account_quota: Option<Size>,
-    /// Directory for scheduled backups; each server uses its own subdirectory [default: no backups]
+    /// Directory for scheduled backups; each server uses its own subdirectory. `off` for no backups [default: the
+    /// data directory's name with -backups added]
     #[arg(long, env = "SAMIRA_BACKUP_DIR", value_name = "DIR", help_heading = "Backups")]
     pub backup_dir: Option<PathBuf>,
     /// Interval between scheduled backups: 90s, 15m, 2h or 7d [default: 24h]
@@ -679,8 +712,7 @@ pub struct RunArgs {
     /// Number of scheduled backups to keep; each further one replaces one older backup [default: 7]
     #[arg(long, env = "SAMIRA_BACKUP_KEEP", value_name = "N", help_heading = "Backups")]
     pub backup_keep: Option<usize>,
-    /// File with a passphrase: the backups then contain the CA key, encrypted, so that client links stay valid after a
-    /// restore
+    /// File with your own recovery passphrase. A change in it reaches all servers [default: a generated passphrase]
     #[arg(long, env = "SAMIRA_BACKUP_PASSPHRASE_FILE", value_name = "FILE", help_heading = "Backups")]
     pub backup_passphrase_file: Option<PathBuf>,
     /// Whether administrators may download an encrypted backup, which holds everybody's messages [default: false]
@@ -747,8 +779,8 @@ pub enum Signup {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum LegacyGrpc {
-    /// A login counts for its connection. When the server dies, one from the same address may go on elsewhere for some minutes, if
-    /// that is an address of loopback.
+    /// A login counts for its connection. When the server dies, the same local user may go on elsewhere for some minutes, if
+    /// the connection is over loopback.
     Failover,
     /// A login counts for its address, on every server, for 24 hours: whoever shares the address may act for the account.
     Address,

@@ -136,15 +136,8 @@ pub enum ConfigError {
     /// A first value of the policy is out of range.
     #[error("--{} must be {}", .0.name(), .0.accepted())]
     Policy(Setting),
-    /// Backup settings are given without `--backup-dir`.
-    #[error(
-        "--backup-every, --backup-keep, --backup-passphrase-file and --backup-download need --backup-dir DIR, the place for the backups"
-    )]
-    BackupDirMissing,
     /// `--backup-every` or `--backup-keep` is 0.
-    #[error(
-        "--backup-every must be at least 1s and --backup-keep at least 1; without --backup-dir no backups are made"
-    )]
+    #[error("--backup-every must be at least 1s and --backup-keep at least 1; --backup-dir off makes no backups")]
     NoBackups,
     /// `--backup-passphrase-file` is standard input, which can be read only once.
     #[error("--backup-passphrase-file must name a file, because it is read for every backup")]

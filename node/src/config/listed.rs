@@ -82,12 +82,9 @@ pub fn settings(config: &Config) -> Vec<Setting> {
     let allows_download = backups.as_ref().is_some_and(|plan| plan.allows_download);
     let backups = match backups {
         None => none(),
-        Some(BackupPlan { directory, every, keep, passphrase_file, allows_download: _ }) => format!(
-            "{}, every {}, {keep} are kept, {} the CA key",
-            directory.display(),
-            Time(*every),
-            if passphrase_file.is_some() { "with" } else { "without" }
-        ),
+        Some(BackupPlan { directory, every, keep, .. }) => {
+            format!("{}, every {}, {keep} are kept", directory.display(), Time(*every))
+        }
     };
     let (web_cert, web_key) = web.certificate.as_ref().map(|(chain, key)| (chain.display(), key.display())).unzip();
     let listed = [

@@ -19,7 +19,7 @@ use node_consensus::trust::join_code::JoinCode;
 use sha2::{Digest as _, Sha256};
 use wire::v2::admin::Setting;
 
-use super::args::{Cli, LegacyGrpc, LogFormat, Plaintext, RunArgs};
+use super::args::{Cli, LegacyGrpc, LogFormat, Plaintext, RunArgs, Signup};
 use super::error::ConfigError;
 use super::peers;
 use super::serial::Serial;
@@ -119,7 +119,8 @@ pub struct Config {
     pub auto_rejoin: bool,
     /// Whether to start although the data looks like an older copy.
     pub trust_data: bool,
-    /// Whether a new cluster gets its default room and a link for its first administrator. Only tests turn it off.
+    /// Whether a new cluster is set up as a real site: with a default room, a link for its first administrator, invitations,
+    /// a passphrase and backups, and the check for a second cluster. Only tests turn it off.
     pub first_run: bool,
     /// File with the password of the account `admin`, which a new cluster gets in place of that link.
     pub admin_password_file: Option<PathBuf>,
@@ -173,21 +174,28 @@ pub struct BackupPlan {
     pub every: Duration,
     /// Number of backups that are kept, at least 1.
     pub keep: usize,
-    /// File with a passphrase, if the backups include the CA key.
+    /// File with the recovery passphrase, if the operator keeps it outside of the data directory.
     pub passphrase_file: Option<PathBuf>,
     /// Whether administrators may download a backup from this server.
     pub allows_download: bool,
+    /// Whether no operator has chosen the directory.
+    pub is_default: bool,
 }
 
 impl BackupPlan {
-    fn resolve(args: &mut RunArgs, file: &mut RunArgs) -> Result<Option<BackupPlan>, ConfigError> {
+    fn resolve(
+        args: &mut RunArgs,
+        file: &mut RunArgs,
+        default_directory: Option<PathBuf>,
+    ) -> Result<Option<BackupPlan>, ConfigError> {
         let every = args.backup_every.or(file.backup_every);
         let keep = args.backup_keep.or(file.backup_keep);
         let passphrase_file = args.backup_passphrase_file.take().or(file.backup_passphrase_file.take());
         let allows_download = args.backup_download.or(file.backup_download).unwrap_or(false);
-        let Some(directory) = args.backup_dir.take().or(file.backup_dir.take()) else {
-            let is_set = every.is_some() || keep.is_some() || passphrase_file.is_some() || allows_download;
-            return if is_set { Err(ConfigError::BackupDirMissing) } else { Ok(None) };
+        let chosen = args.backup_dir.take().or(file.backup_dir.take());
+        let is_default = chosen.is_none();
+        let Some(directory) = chosen.or(default_directory).filter(|directory| directory.as_os_str() != "off") else {
+            return Ok(None);
         };
         let every = every.map_or(BACKUP_EVERY, |Time(every)| every);
         let keep = keep.unwrap_or(BACKUPS_KEPT);
@@ -197,8 +205,17 @@ impl BackupPlan {
         if passphrase_file.as_ref().is_some_and(|file| file.as_os_str() == "-") {
             return Err(ConfigError::PassphraseTyped);
         }
-        Ok(Some(BackupPlan { directory, every, keep, passphrase_file, allows_download }))
+        Ok(Some(BackupPlan { directory, every, keep, passphrase_file, allows_download, is_default }))
     }
+}
+
+/// The directory for backups if none is chosen: `samira-data-backups` for `samira-data`. It is not inside the data directory,
+/// so that it survives the deletion of that.
+fn default_backup_dir(data_dir: &Path) -> Option<PathBuf> {
+    let data_dir = std::path::absolute(data_dir).ok()?;
+    let mut name = data_dir.file_name()?.to_owned();
+    name.push("-backups");
+    Some(data_dir.with_file_name(name))
 }
 
 /// Source of the code to join with.
@@ -251,6 +268,18 @@ impl Config {
         Config::resolve(arguments.run)
     }
 
+    /// The policy that a cluster gets if this server creates it. Anybody may sign up only where no other machine can connect.
+    pub fn initial_policy(&self) -> [(Setting, u64); 3] {
+        let mut listeners = self.web.listen.iter().chain([&self.listen]);
+        let is_exposed =
+            listeners.any(|address| !address.ip().to_canonical().is_loopback()) || !self.web.proxies.is_empty();
+        self.policy.map(|(setting, flag)| match (setting, flag) {
+            (_, Some(value)) => (setting, value),
+            (Setting::Signup, None) if is_exposed && self.first_run => (setting, Signup::Invitation as u64),
+            (_, None) => (setting, setting.default_value()),
+        })
+    }
+
     /// Returns these settings with the hot-reloadable ones taken from `new`.
     pub fn with_reloadable(&self, new: &Config) -> Config {
         Config {
@@ -273,7 +302,10 @@ impl Config {
             args.bootstrap = args.bootstrap.or(service::has_systemd().then_some(false));
         }
         let mut file = args.config.as_deref().map(read).transpose()?.unwrap_or_default();
-        let backups = BackupPlan::resolve(&mut args, &mut file)?;
+        let data_dir = data_dir(args.data_dir.take().or(file.data_dir.take()));
+        let first_run =
+            args.test_first_run.unwrap_or_else(|| test_switch("FIRST_RUN").is_none_or(|value| value != "false"));
+        let backups = BackupPlan::resolve(&mut args, &mut file, default_backup_dir(&data_dir).filter(|_| first_run))?;
         let web = WebConfig::resolve(&mut args, &mut file)?;
         let outbound = outbound::Settings {
             ca: args.outbound_ca.or(file.outbound_ca),
@@ -303,7 +335,6 @@ impl Config {
             return Err(ConfigError::CodeWithoutPeers);
         }
         let cluster_secret_file = args.cluster_secret_file.or(file.cluster_secret_file);
-        let data_dir = data_dir(args.data_dir.or(file.data_dir));
         // A member must restart even if the secret was deleted.
         if let Some(path) =
             cluster_secret_file.as_ref().filter(|path| path.exists() || !data_dir.join(IDENTITY).exists())
@@ -390,9 +421,7 @@ impl Config {
             admin_http_token,
             auto_rejoin: args.auto_rejoin.or(file.auto_rejoin).unwrap_or(true),
             trust_data: args.trust_data,
-            first_run: args
-                .test_first_run
-                .unwrap_or_else(|| test_switch("FIRST_RUN").is_none_or(|value| value != "false")),
+            first_run,
             admin_password_file,
             log: args.log.or(file.log).unwrap_or(LogFormat::Pretty),
         })
@@ -504,11 +533,32 @@ mod tests {
         wrong(RunArgs { expect_cluster: Some("samira".into()), ..default() }, "--expect-cluster");
         wrong(RunArgs { join_code_file: Some("x".into()), ..default() }, "--peers");
         wrong(RunArgs { admin_http: Some("9555".into()), ..default() }, "127.0.0.1:9555");
-        wrong(RunArgs { backup_keep: Some(1), ..default() }, "--backup-dir");
         let backups = || RunArgs { backup_dir: Some("x".into()), ..default() };
         wrong(RunArgs { backup_keep: Some(0), ..backups() }, "--backup-keep");
         wrong(RunArgs { backup_every: Some("0s".parse().unwrap()), ..backups() }, "--backup-every");
         wrong(RunArgs { backup_passphrase_file: Some("-".into()), ..backups() }, "every backup");
+    }
+
+    #[test]
+    fn only_a_cluster_on_loopback_is_open_by_default() {
+        let signup = |listen: &str, signup| {
+            let args = RunArgs { listen: Some(listen.into()), signup, ..RunArgs::default() };
+            Config::resolve(args).unwrap().initial_policy()[0].1
+        };
+        for listen in ["[::]:5555", "0.0.0.0:5555", "192.168.1.5:5555"] {
+            assert_eq!(signup(listen, None), Signup::Invitation as u64);
+            assert_eq!(signup(listen, Some(Signup::Open)), Signup::Open as u64);
+        }
+        for listen in ["127.0.0.1:5555", "[::1]:5555"] {
+            assert_eq!(signup(listen, None), Signup::Open as u64);
+        }
+    }
+
+    #[test]
+    fn default_backups_are_beside_the_data_directory() {
+        for data_dir in ["/srv/chat", "/srv/chat/", "/srv/chat/."] {
+            assert_eq!(default_backup_dir(Path::new(data_dir)), Some("/srv/chat-backups".into()));
+        }
     }
 
     #[test]

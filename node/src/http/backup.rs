@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 use std::io::{self, BufWriter, Write};
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use axum::body::{Body, Bytes};
@@ -25,6 +24,7 @@ use wire::replication::op::Auth;
 
 use crate::backup::BackupError;
 use crate::backup::download::{Download, strong_passphrase};
+use crate::backup::passphrase::file::PassphraseFile;
 use crate::backup::schedule::BACKUP_NICE;
 use crate::connection::slot_pool::HeldSlots;
 use crate::service::downloads::{BackupSource, DownloadRefusal};
@@ -41,7 +41,7 @@ type Refusal = (StatusCode, String);
 #[derive(Debug)]
 pub struct Downloads {
     consensus: Arc<Consensus>,
-    passphrase_file: PathBuf,
+    passphrase_file: PassphraseFile,
     /// The most recently used tickets. A ticket works only once, because URLs end up in browser histories and logs.
     ///
     /// A download holds this lock until it ends. That allows one download at a time, which bounds their disk space.
@@ -50,7 +50,7 @@ pub struct Downloads {
 
 impl Downloads {
     /// Allows downloads of backups that are encrypted with the passphrase in this file.
-    pub fn new(consensus: Arc<Consensus>, passphrase_file: PathBuf) -> Arc<Downloads> {
+    pub fn new(consensus: Arc<Consensus>, passphrase_file: PassphraseFile) -> Arc<Downloads> {
         Arc::new(Downloads { consensus, passphrase_file, used_tickets: Arc::default() })
     }
 

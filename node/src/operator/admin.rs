@@ -123,8 +123,15 @@ pub enum Request {
     Barrier,
     /// The setting `disk-reserve`. The answer is a number of bytes, or `null` for the default.
     DiskReserve,
-    /// The setting `backup-passphrase-file`. The answer is an absolute path, or `null`.
+    /// The file with the passphrase for backups. The answer is an absolute path, or `null`.
     PassphraseFile,
+    /// The recovery passphrase. The answer is a [`Shown`](super::passphrase::Shown).
+    ShowPassphrase,
+    /// Changes the recovery passphrase. The answer is `null`.
+    ChangePassphrase {
+        /// The new passphrase; a generated one if absent.
+        chosen: Option<Secret>,
+    },
     /// A request about accounts, invitations, policy or the audit log. [`Action`] names the answers.
     Manage(Action),
     /// A batch of an import. The answer is a [`BatchAnswer`](crate::service::admin::import::BatchAnswer).
@@ -707,7 +714,7 @@ pub fn data_disk(directory: &Path) -> DataDisk {
     DataDisk::new(directory, ask_within(ADMIN_IDLE_TIMEOUT, directory, &Request::DiskReserve).ok().flatten())
 }
 
-/// The file with the passphrase for backups: the one that the running node uses, or else that of `node setup`.
+/// The file with the passphrase for backups: the one that the running node uses, or else that in the data directory.
 pub fn passphrase_file(directory: &Path) -> Option<PathBuf> {
     let configured = ask_within(ADMIN_IDLE_TIMEOUT, directory, &Request::PassphraseFile).ok().flatten();
     configured.or_else(|| passphrase::file(directory))

@@ -31,6 +31,10 @@ pub struct Banner {
     pub warning: Option<String>,
     /// Whether to say how the cluster gets an administrator.
     pub needs_administrator: bool,
+    /// Whether people need an invitation to sign up.
+    pub needs_invitation: bool,
+    /// Directory of the scheduled backups, if there are any.
+    pub backup_dir: Option<PathBuf>,
     /// Whether this start bootstrapped the cluster.
     pub bootstrapped: bool,
     /// Id of the cluster.
@@ -67,11 +71,19 @@ impl Banner {
         fact("leader", leader.unwrap_or_else(|| "none yet".to_owned()));
         fact("protocols", "SAMIRA/2, JSON/2, SAMIRA/1, JSON, gRPC; TLS".to_owned());
         fact("data", self.data_dir.display().to_string());
+        if let Some(directory) = &self.backup_dir {
+            fact("backups", directory.display().to_string());
+        }
         fact("client link", client_link(&self.client_address, &self.pin));
         fact("browser", self.web.url.clone());
         trust_facts(&self.web).into_iter().for_each(|(what, value)| fact(what, value));
         if self.needs_administrator {
             fact("admins", no_administrator(&self.program, &self.data_dir));
+        }
+        if self.needs_invitation {
+            let program = shell_word(&self.program);
+            let data = shell_word(&self.data_dir.display().to_string());
+            fact("sign-up", format!("by invitation; `{program} invite create --data-dir {data}` prints a link"));
         }
         if let Some(warning) = &self.warning {
             lines.push(format!("  WARNING       {warning}"));
@@ -114,7 +126,7 @@ impl Banner {
             "leader_address": leader.map(|(_, address)| address), "data_dir": self.data_dir,
             "client_link": client_link(&self.client_address, &self.pin), "warning": self.warning, "join_code": self.join_code,
             "needs_administrator": self.needs_administrator, "web_url": self.web.url,
-            "web_root_sha256": self.web.root_sha256,
+            "web_root_sha256": self.web.root_sha256, "needs_invitation": self.needs_invitation, "backup_dir": self.backup_dir,
         })
     }
 }
@@ -154,6 +166,8 @@ mod tests {
             leader: Some(("alpha".into(), "192.168.1.5:5555".into())),
             warning: None,
             needs_administrator: false,
+            needs_invitation: false,
+            backup_dir: None,
             bootstrapped: true,
             cluster_id: "0123456789abcdef".into(),
             data_dir: "/srv/samira".into(),

@@ -107,7 +107,7 @@ pub fn check(config: &Config) -> Result<Checked, Box<dyn Error>> {
 fn warnings(config: &Config) -> Vec<String> {
     let mut warnings = Vec::from_iter(unknown_variables().iter().map(|name| format!("no setting is called {name}")));
     if let Some(plan) = &config.backups {
-        if is_on_data_disk(&plan.directory, &config.data_dir) {
+        if !plan.is_default && is_on_data_disk(&plan.directory, &config.data_dir) {
             warnings.push(schedule::ON_DATA_DISK.to_owned());
         }
         if plan.passphrase_file.as_deref().is_some_and(weak_passphrase::is_in) {

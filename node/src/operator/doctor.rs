@@ -290,6 +290,12 @@ impl Findings {
             Some(warning) => self.fail("backup", warning),
             None => self.add("backup", check_newest_backup(backups, now_ms)),
         }
+        if backups.is_default && backups.on_data_disk && status.members.len() == 1 {
+            self.advise(
+                "backup disk",
+                "the backups would be lost with this server's disk. Set --backup-dir to a place on another",
+            );
+        }
     }
 
     fn of_push(&mut self, directory: &Path) {
@@ -481,7 +487,8 @@ fn check_newest_backup(backups: &BackupStatus, now_ms: u64) -> Result<String, Ba
         true => text,
         false => {
             text + ". It is not encrypted and has no keys, so after a restore every device needs a new link or \
-            certificate. Set --backup-passphrase-file"
+            certificate. "
+                + &format!("`{NODE} passphrase change` creates a passphrase")
         }
     };
     // A network share that is gone blocks its reader for ever.

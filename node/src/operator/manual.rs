@@ -21,7 +21,7 @@ const GROUPS: [Group; 6] = [
     ("People and policy", &["account", "invite", "policy", "sign-in", "push", "calls", "audit"]),
     ("Monitor", &["status", "ready", "doctor", "log-level"]),
     ("Servers and certificates", &["join-code", "members", "reload", "ca", "web"]),
-    ("Data", &["backup", "restore", "recover", "files", "records", "export", "import", "confirm-date"]),
+    ("Data", &["backup", "passphrase", "restore", "recover", "files", "records", "export", "import", "confirm-date"]),
     ("Help", &["help", "completions", "manual"]),
 ];
 

@@ -8,6 +8,7 @@
 //! * [`web`]: the commands for the web certificate.
 //! * [`calls`]: the commands for the TURN relay.
 //! * [`records`]: the command that discards an unreadable cluster record.
+//! * [`passphrase`]: the commands that show and change the recovery passphrase.
 //! * [`date`]: the command that confirms the date after the clocks have jumped.
 //! * [`running`]: a running node's implementation of the admin and monitoring interfaces.
 //! * [`confirm`]: checks, warnings and the prompt before a destructive command.
@@ -35,6 +36,7 @@ pub mod manual;
 mod metrics;
 pub mod monitoring;
 pub mod notice;
+pub mod passphrase;
 pub mod push;
 pub mod records;
 pub mod report;

@@ -11,8 +11,12 @@ use serde_json::{Value, json};
 use crate::bootstrap::Progress;
 use crate::config::args::LogFormat;
 use crate::operator::banner::Banner;
+use crate::operator::passphrase;
 use crate::operator::report::moment;
 use crate::os::terminal;
+use crate::service::admin::protocol::Secret;
+
+const LOST_FILES: &str = "Their messages are erased after 12 hours, so copy them first if something is missing.";
 
 /// A message for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,6 +45,8 @@ pub enum Notice {
     Started(Box<Banner>),
     /// The cluster is new, and this link creates its first administrator.
     Welcome(Box<Link>),
+    /// The recovery passphrase, which nobody has been shown before.
+    Passphrase(Secret),
 }
 
 impl Notice {
@@ -59,11 +65,10 @@ impl Notice {
             }
             Notice::Progress(Progress::Lost { why }) => format!(
                 "THE DATA OF THIS SERVER IS LOST: {why}.\n  It rejoins its cluster automatically, as soon as a majority without it \
-                 answers. Nothing is deleted.\n"
+                 answers.\n"
             ),
             Notice::Progress(Progress::Rejoined { lost_dir }) => format!(
-                "REJOINED: the other servers are sending their data. The old files are in {}: delete them once you \
-                 have checked that nothing is missing.\n",
+                "REJOINED: the other servers are sending their data. The old files are in {}. {LOST_FILES}\n",
                 shown(lost_dir)
             ),
             Notice::Progress(Progress::Joining { missing }) => {
@@ -71,8 +76,7 @@ impl Notice {
             }
             Notice::Progress(Progress::SetAside { lost_dir }) => format!(
                 "This data directory is outdated, because the server once started without it and replaced itself. It joins its \
-                 cluster again now.\n  The old files are in {}: delete them once you have checked that nothing is missing. Find \
-                 out why the disk was not there.\n",
+                 cluster again now.\n  The old files are in {}. {LOST_FILES}\n  Find out why the disk was not there.\n",
                 shown(lost_dir)
             ),
             Notice::Ready { name, address, role, cluster_id, directory } => format!(
@@ -83,6 +87,7 @@ impl Notice {
                 format!("waiting: {missing}\n")
             }
             Notice::Started(banner) => banner.text(),
+            Notice::Passphrase(new) => format!("\n{}\n", passphrase::text(new)),
             Notice::Welcome(new) => format!(
                 "\nWelcome to Samira. Open this link in a browser or a Samira client to create the administrator's account:\n{}\
                  It works once, until {}, so keep it secret. `{NODE} invite create --admin` replaces it.\n",
@@ -112,6 +117,7 @@ impl Notice {
                 json!({ "event": "waiting", "missing": missing })
             }
             Notice::Started(banner) => banner.json(),
+            Notice::Passphrase(new) => json!({ "event": "passphrase", "recovery_passphrase": new }),
             Notice::Welcome(new) => {
                 json!({ "event": "welcome", "link": new.link, "expires_ms": new.expires_ms })
             }

@@ -64,6 +64,7 @@ fn consequences(record: RecordId) -> String {
             format!("Logins with OpenID Connect are off until you set them up again with `{NODE} sign-in oidc`.")
         }
         RecordId::Turn => format!("Calls use no relay until you set it up again with `{NODE} calls turn`."),
+        RecordId::Passphrase => "A server stores the one from its own file again. No backup is affected.".into(),
         RecordId::FactorKey => {
             "The codes of authenticator apps stop working. Everybody with two-factor authentication must log in with a \
              recovery code, and then turn it off and on again."

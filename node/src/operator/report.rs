@@ -378,7 +378,7 @@ pub fn restored(restored: &Restored) -> String {
         return format!(
             "The backup of cluster {cluster} from {} is restored for a drill, as a separate cluster with its own id and CA. The \
              real servers and their clients do not accept it.\n\nStart it on a free port, and log in with the client link that it \
-             prints and a new profile:\n  {NODE} --data-dir {directory} --listen 127.0.0.1:5556\nThen stop it and delete the \
+             prints and a new profile:\n  {NODE} --data-dir {directory} --listen 127.0.0.1:5556 --backup-dir off\nThen stop it and delete the \
              directory, which holds everybody's messages.",
             moment(backup.time_ms)
         );

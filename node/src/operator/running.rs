@@ -38,6 +38,7 @@ use wire::limits::LINK_ADDRESSES_MAX;
 use wire::replication::command::CaStage;
 use wire::replication::entry::Member;
 use wire::replication::op::Auth;
+use wire::v2::admin::Setting;
 
 use super::admin::{
     Administration, Answer, Barrier, DISK_HANGS, Examined, FormerMember, Logged, LoggedOut, MemberRemoved,
@@ -48,9 +49,11 @@ use super::checks::Checks;
 use super::metrics::{self, Measured};
 use super::monitoring::{Condition, Monitored};
 use super::notice::{Notice, say};
+use super::passphrase::Shown;
+use crate::backup::passphrase::keeper::Keeper;
 use crate::backup::schedule::Schedule;
 use crate::cluster_records::Records;
-use crate::config::args::LogFormat;
+use crate::config::args::{LogFormat, Signup};
 use crate::config::listed::{self, changed};
 use crate::config::resolved::Config;
 use crate::network::listen;
@@ -59,13 +62,16 @@ use crate::os::{systemd, terminal};
 use crate::push::Push;
 use crate::service::AdminHandle;
 use crate::service::admin::Operator;
-use crate::service::admin::protocol::Action;
+use crate::service::admin::protocol::{Action, Secret};
 use crate::transport::Stats;
 use crate::turn::Turn;
 use crate::web_identity::{self, CertificateError, LeafFault, Web};
 
 /// Time after the start for links to all members, before a node prints how many servers the cluster can lose.
 const STARTUP_LINKS_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Time for which the status reports that a server of another cluster has dialled this one. It would dial twice a second.
+const OTHER_CLUSTER_WARNED: Duration = Duration::from_secs(10);
 
 /// A running node, as its operator sees it.
 pub struct RunningNode {
@@ -88,6 +94,7 @@ pub struct RunningNode {
     pub(crate) web: Arc<Web>,
     /// Scheduled backups, if they are configured.
     pub(crate) schedule: Option<Schedule>,
+    pub(crate) passphrase: Arc<Keeper>,
     /// Address for monitoring over HTTP, if it is served.
     pub(crate) admin_http: Option<SocketAddr>,
     /// Whether the node is stopping.
@@ -157,7 +164,11 @@ impl Administration for RunningNode {
             Request::Reload => Answer::new(self.reload().await?),
             Request::Barrier => Answer::new(Barrier { is_current: self.consensus.is_current().await }),
             Request::DiskReserve => Answer::new(self.consensus.space.disk().reserve()),
-            Request::PassphraseFile => Answer::new(self.schedule.as_ref().and_then(Schedule::passphrase_file)),
+            Request::PassphraseFile => Answer::new(self.passphrase.file_in_use().await),
+            Request::ShowPassphrase => Answer::new(Shown::from(self.passphrase.show().await?)),
+            Request::ChangePassphrase { chosen } => {
+                Answer::new(self.change_passphrase(chosen.map(|chosen| chosen.0)).await?)
+            }
             Request::Manage(action) => Answer::new(self.manage(action).await?),
             Request::Import { batch } => Answer::new(accounts.import(&batch.0).await?),
             Request::ReserveForDirectory { user, key } => {
@@ -286,6 +297,8 @@ impl RunningNode {
                 .chain(settings_warnings)
                 .chain(self.schedule.as_ref().and_then(|schedule| schedule.status().warning()))
                 .chain(self.schedule.as_ref().and_then(Schedule::passphrase_warning))
+                .chain(self.passphrase.warning())
+                .chain(self.other_cluster_warning())
                 .collect(),
             forks,
             leader_id: leader.map(|id| format!("{id:016x}")),
@@ -309,6 +322,26 @@ impl RunningNode {
         tracing::warn!(count, "an operator has given up files that no server has");
         self.consensus.is_current().await;
         Ok(self.census(None).await?)
+    }
+
+    async fn change_passphrase(&self, chosen: Option<String>) -> Result<(), BoxError> {
+        self.passphrase.change(chosen).await?;
+        // The operator now keeps a passphrase that opens no backup yet.
+        if let Some(schedule) = &self.schedule {
+            schedule.request();
+        }
+        Ok(())
+    }
+
+    fn other_cluster_warning(&self) -> Option<String> {
+        let dialled = self.chains.dialled_as().borrow().clone()?;
+        (self.clock.now() - dialled.at < OTHER_CLUSTER_WARNED).then(|| {
+            format!(
+                "servers of the cluster {} are looking for one of theirs at this address. If this machine was that server, \
+                 it runs with the wrong data directory",
+                dialled.cluster_id
+            )
+        })
     }
 
     /// Whether the cluster has no administrator. It answers without a majority and while the disk hangs.
@@ -360,6 +393,10 @@ impl RunningNode {
     /// start that crashed before it printed the link is followed by one that makes a new link.
     async fn first_run(&self) -> Option<Link> {
         self.web.wait_for_ca().await;
+        // Before the first account, after which the cluster no longer counts as new.
+        if let Err(error) = self.passphrase.merge().await {
+            tracing::debug!(%error, "the recovery passphrase is not merged yet");
+        }
         let Config { first_run: is_on, admin_password_file, .. } =
             self.config.lock().unwrap_or_else(PoisonError::into_inner).clone();
         if !is_on || !self.identity.bootstrapped {
@@ -561,6 +598,8 @@ impl RunningNode {
         let ports: Vec<u16> =
             members.iter().filter_map(|(member, _)| member.address.rsplit_once(':')?.1.parse().ok()).collect();
         let removed = self.consensus.roster().removed;
+        let signup = self.queries.without_commit_wait().run(|reader| reader.policy(Setting::Signup)).await;
+        let backups = self.config.lock().unwrap_or_else(PoisonError::into_inner).backups.clone();
         let banner = Banner {
             name: self.identity.name.clone(),
             cluster: self.identity.cluster_name.clone(),
@@ -571,6 +610,8 @@ impl RunningNode {
             leader: leader.map(|(member, _)| (member.name.clone(), member.address.clone())),
             warning: leadership.quorum_when_joined(|id| removed.contains_key(&id)).warning(),
             needs_administrator,
+            needs_invitation: signup.is_ok_and(|mode| mode == Some(Signup::Invitation as u64)),
+            backup_dir: backups.map(|plan| plan.directory),
             bootstrapped: self.identity.bootstrapped && !self.identity.begun,
             cluster_id: self.identity.cluster_id.clone(),
             data_dir: self.data.path().to_owned(),
@@ -584,6 +625,14 @@ impl RunningNode {
             next_port: listen::free_port(listen, &ports),
         };
         self.say(&Notice::Started(Box::new(banner)));
+        if self.passphrase.is_unseen() && wanted {
+            match self.passphrase.show().await {
+                Ok(new) => self.say(&Notice::Passphrase(Secret(new.current))),
+                Err(error) => tracing::warn!(%error, "cannot show the recovery passphrase"),
+            }
+        } else if let Some(warning) = self.passphrase.warning() {
+            tracing::warn!("{warning}");
+        }
         if let Some(welcome) = welcome {
             self.say(&Notice::Welcome(Box::new(welcome)));
         }

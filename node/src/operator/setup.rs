@@ -383,7 +383,7 @@ fn write_config(
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
         read => Some(read?),
     };
-    let backup_dir = config.backups.is_none().then_some(BACKUP_DIR);
+    let backup_dir = config.backups.as_ref().is_some_and(|plan| plan.is_default).then_some(BACKUP_DIR);
     // It only seeds the policy of a new cluster.
     let signup =
         (args.join.is_none() && config.expect_cluster.is_none() && config.policy.contains(&(Setting::Signup, None)))

@@ -6,6 +6,7 @@ mod bad_start;
 mod banner;
 mod cluster_records;
 mod commands;
+mod defaults;
 mod health;
 mod import;
 mod import_completeness;

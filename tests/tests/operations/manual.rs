@@ -148,7 +148,7 @@ fn every_command_of_the_manual_works() {
         ("node policy set calls off", "calls is off"),
         ("node policy set message-days 30 --room General", "message-days of General is 30"),
         ("node policy get", "message-days of General"),
-        ("node audit --limit 20", "An operator suspended bob"),
+        ("node audit --limit 20", "An operator suspended deleted-"),
     ] {
         let output = page.run(&first, command, &[]);
         assert!(output.contains(expected), "{command}: {output}");
@@ -169,12 +169,13 @@ fn every_command_of_the_manual_works() {
     let (backup, usb, passphrase) = (path("samira.backup"), path("usb"), path("passphrase"));
     page.run(&first, "node backup /mnt/usb/samira.backup", &[("/mnt/usb/samira.backup", &backup)]);
     fs::create_dir(&usb).unwrap();
-    fs::write(&passphrase, "correct horse battery staple\n").unwrap();
+    page.run(&first, "node passphrase change", &[]);
+    fs::write(&passphrase, after(&page.run(&first, "node passphrase show", &[]), "is\n\n  ")).unwrap();
     first.stop();
     page.serve(
         &mut first,
-        "node --data-dir /srv/samira --backup-dir /mnt/usb --backup-every 24h --backup-keep 7 --backup-passphrase-file FILE",
-        &[at_first[0], ("/mnt/usb", &usb), ("FILE", &passphrase)],
+        "node --data-dir /srv/samira --backup-dir /mnt/usb --backup-every 24h --backup-keep 7",
+        &[at_first[0], ("/mnt/usb", &usb)],
     );
     let own = wait_for("the server's own backup", || {
         let directory = fs::read_dir(&usb).unwrap().next()?.unwrap().path();
@@ -193,7 +194,11 @@ fn every_command_of_the_manual_works() {
         &[("/mnt/usb/samira.backup", &backup), at_drill],
     );
     drill.set_address(([127, 0, 0, 1], 0).into());
-    page.serve(&mut drill, "node --data-dir /var/tmp/drill --listen 127.0.0.1:5556", &[at_drill, (":5556", ":0")]);
+    page.serve(
+        &mut drill,
+        "node --data-dir /var/tmp/drill --listen 127.0.0.1:5556 --backup-dir off",
+        &[at_drill, (":5556", ":0")],
+    );
     drill.stop();
 
     page.run(&first, "node members remove NAME", &[("NAME", "third")]);

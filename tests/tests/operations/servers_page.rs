@@ -274,5 +274,5 @@ fn only_server_warns_of_backups_on_its_own_disk_and_names_the_one_to_restore() {
     assert!(!of_killed_backup.exists());
     node.start(None);
     assert!(node.cli_stdout(&["account", "list"]).contains("root"));
-    assert_eq!(fs::read_to_string(&passphrase).unwrap(), "correct horse", "later backups need it");
+    assert_eq!(fs::read_to_string(&passphrase).unwrap(), "correct horse\n", "later backups need it");
 }

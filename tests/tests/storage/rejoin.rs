@@ -60,6 +60,25 @@ fn node_with_lost_databases_rejoins_automatically_under_load() {
 }
 
 #[test]
+fn messages_that_a_rejoin_has_set_aside_are_erased_within_a_day() {
+    let cluster = Cluster::start(3);
+    let node = &cluster.nodes[cluster.follower()];
+    node.kill();
+    fs::remove_file(node.dir.join("log.db")).unwrap();
+    node.start(None);
+    cluster.wait_voters(3);
+    let lost = lost_directories(&node.dir).remove(0);
+    assert!(lost.join("state.db").exists(), "the operator has no time to look at it");
+
+    node.stop();
+    fs::write(lost.join("minutes-kept"), (12 * 60).to_string()).unwrap();
+    node.start(None);
+    let is_database = |entry: fs::DirEntry| entry.file_name().to_string_lossy().contains(".db");
+    wait_until("the databases to be erased", || !fs::read_dir(&lost).unwrap().flatten().any(is_database));
+    assert!(lost.join("node.json").exists(), "the loss no longer counts");
+}
+
+#[test]
 fn node_that_missed_a_ca_rotation_rejoins_automatically() {
     let cluster = Cluster::start(3);
     let [away, other, _] = &cluster.nodes[..] else { unreachable!() };

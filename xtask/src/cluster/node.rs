@@ -93,6 +93,8 @@ impl Node {
         let mut command = Command::new(&self.binary);
         command.args(["--listen", &self.address, "--name", &self.name]).arg("--data-dir").arg(&self.data_dir);
         command.arg("--web-files").arg(web::files());
+        // A trial cluster is thrown away.
+        command.args(["--backup-dir", "off"]);
         // Variables from the shell must not change the cluster that this command defines.
         command.env_remove("SAMIRA_JOIN_CODE").env_remove("SAMIRA_PEERS");
         if let Some(join) = join {

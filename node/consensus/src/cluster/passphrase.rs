@@ -1,7 +1,4 @@
-//! The recovery passphrase, which encrypts the backups of a cluster that `node setup` has installed.
-//!
-//! Every server receives the passphrase when it joins. The operator therefore has to write down only one passphrase,
-//! which opens the backups of all servers.
+//! This server's copy of the recovery passphrase, which encrypts the backups of all servers of a cluster.
 
 use std::fs;
 use std::path::{Path, PathBuf};

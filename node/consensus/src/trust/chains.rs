@@ -2,12 +2,14 @@
 
 use std::sync::{Arc, RwLock};
 
+use node_base::env::Clock;
 use rustls::crypto::CryptoProvider;
 use rustls::crypto::ring::kx_group::{SECP256R1, X25519};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use super::fingerprint::{Fingerprint, Pin};
 
@@ -73,6 +75,17 @@ pub struct Chains {
     shown: RwLock<Vec<(Pin, Arc<CertifiedKey>)>>,
     /// The pin that clients are sent; empty where they are sent none.
     announced_pin: watch::Sender<String>,
+    cluster_id: String,
+    dialled_as: watch::Sender<Option<OtherCluster>>,
+}
+
+/// A handshake that has asked for a member of another cluster. Anybody can send one.
+#[derive(Debug, Clone)]
+pub struct OtherCluster {
+    /// Id of that cluster.
+    pub cluster_id: String,
+    /// Time of the handshake.
+    pub at: Instant,
 }
 
 impl Chains {
@@ -81,7 +94,12 @@ impl Chains {
     /// # Errors
     /// The credentials do not work.
     pub fn new(all: &[Credentials]) -> Result<Arc<Self>, TlsError> {
-        let chains = Chains { shown: RwLock::default(), announced_pin: watch::Sender::default() };
+        let chains = Chains {
+            shown: RwLock::default(),
+            announced_pin: watch::Sender::default(),
+            cluster_id: all.first().map(|first| first.cluster_id.clone()).unwrap_or_default(),
+            dialled_as: watch::Sender::default(),
+        };
         chains.set(all, false)?;
         Ok(Arc::new(chains))
     }
@@ -114,10 +132,26 @@ impl Chains {
     pub fn announced_pin(&self) -> watch::Receiver<String> {
         self.announced_pin.subscribe()
     }
+
+    /// The last handshake that has taken this node for a member of another cluster, and the later ones.
+    pub fn dialled_as(&self) -> watch::Receiver<Option<OtherCluster>> {
+        self.dialled_as.subscribe()
+    }
+}
+
+/// The cluster in the name by which nodes dial each other, `n<node id>.<cluster id>.samira`.
+fn cluster_of_node(name: &str) -> Option<&str> {
+    let (node, cluster_id) = name.strip_prefix('n')?.strip_suffix(".samira")?.split_once('.')?;
+    let is_id = |text: &str| text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    (is_id(node) && is_id(cluster_id)).then_some(cluster_id)
 }
 
 impl ResolvesServerCert for Chains {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        if let Some(other) = hello.server_name().and_then(cluster_of_node).filter(|id| *id != self.cluster_id) {
+            self.dialled_as
+                .send_replace(Some(OtherCluster { cluster_id: other.to_owned(), at: Clock::system().now() }));
+        }
         let wanted = hello.server_name().and_then(|name| name.split('.').next()?.parse::<Pin>().ok());
         let chains = self.shown.read().expect("nobody panics while holding this lock");
         let chosen = chains.iter().find(|(pin, _)| Some(*pin) == wanted).or(chains.first())?;

@@ -40,6 +40,9 @@ impl alerts::Source for RunningNode {
             alerts.push(alert(&format!("The disk of {name} is nearly full"), error.to_string()));
         }
         alerts.extend(self.backup_alert());
+        if let Some(warning) = self.passphrase.warning().filter(|_| !self.consensus.is_trial()) {
+            alerts.push(alert(&format!("The recovery passphrase of {name} needs attention"), warning));
+        }
         if let Some(warning) = self.web.warnings().into_iter().next() {
             alerts.push(alert(&format!("The web certificate of {name} needs attention"), warning));
         }
@@ -140,7 +143,7 @@ impl RunningNode {
         if let Some(problem) = status.problem(self.clock.unix_ms()) {
             return Some(alert(&format!("Backups are failing on {name}"), problem));
         }
-        (is_alone && status.on_data_disk)
+        (is_alone && status.on_data_disk && !(status.is_default && self.consensus.is_trial()))
             .then(|| alert(&format!("The backups of {name} would be lost with its disk"), ON_DATA_DISK.into()))
     }
 
