@@ -108,6 +108,7 @@ fn apply_for_device<S: State>(state: &mut S, at: Context, device: u64, op: Optio
 
 /// Whether a board may make a write. Anybody who can reach a board can read its key, so the key has none of the powers of
 /// its account. An op that is not listed here is refused.
+#[expect(clippy::wildcard_enum_match_arm, reason = "refusing is the safe default for a new op")]
 fn is_for_boards(op: &AnyOp<'_>, user: u64, device: u64) -> bool {
     match op {
         AnyOp::SendMessage(_)

@@ -9,7 +9,7 @@ use crate::features::alarm_lifecycle::limits::RateLimit;
 use crate::features::alarm_lifecycle::row::update;
 use crate::records::Table;
 use crate::rule::{Context, change_number};
-use crate::state::{Lookup, Rows, State};
+use crate::state::{Rows, State};
 
 const CALLS_FOR_HELP: Table = Table::new(HELP_TABLE);
 
