@@ -389,6 +389,6 @@ test("on a screen of 320 px, every alert is seen and answered, and the record st
   await page.getByText("This room has had no alarm.").waitFor();
 
   await page.reload();
-  await message(page, "Leave the building").waitFor();
+  await message(page, "🚨 Leave the building").waitFor();
   assert.ok(await banners(page).isHidden());
 });
