@@ -9,7 +9,7 @@ use wire::v2::alarm::{AlarmAnswer, AnswerRecord};
 use wire::v2::item::MENTION_ALL;
 use wire::v2::room::Role;
 
-use super::Scope;
+use super::{Scope, snapshot_of};
 use crate::checks::alarm_model::alarm::TrueAlarm;
 use crate::checks::alarm_model::history::Update;
 use crate::checks::alarm_model::people::People;
@@ -85,7 +85,7 @@ impl Scope<'_> {
                 row.alarms
             );
         }
-        Ok(Snapshot::of(self.room).with_derived(latest_alarm(self.room, self.people)))
+        Ok(snapshot_of(self.room).with_derived(latest_alarm(self.room, self.people)))
     }
 
     fn check_latest_in_0_2(self, after: Option<Alarm>) -> Result<()> {
