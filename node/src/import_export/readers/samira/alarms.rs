@@ -2,7 +2,7 @@
 
 use chat_state::alarm::{Alarm, AlarmEnd, AlarmSettings, Attendance};
 use chat_state::features::import::Item;
-use node_storage::query::export::alarms::{AlarmLine, AttendanceLine};
+use node_storage::query::export::{AlarmLine, AttendanceLine};
 use wire::v2::alarm::{AlarmAnswer, AlarmMode};
 
 use super::{Reader, require};

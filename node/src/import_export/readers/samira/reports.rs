@@ -3,7 +3,7 @@
 use chat_state::admin::{Report, ReportContext};
 use chat_state::features::import::Item;
 use chat_state::features::import::reports::OpenReport;
-use node_storage::query::export::reports::{ReportLine, Reported};
+use node_storage::query::export::{ReportLine, Reported};
 use wire::limits::REPORTS_MAX;
 use wire::v2::room::Act;
 

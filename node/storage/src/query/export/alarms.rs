@@ -1,57 +1,13 @@
 //! The lines of an export that hold alarms and their roll calls.
 
 use chat_state::alarm::{Alarm, AlarmSettings, Attendance};
-use serde::{Deserialize, Serialize};
 use wire::v2::alarm::AlarmAnswer;
 
-use super::{Emit, Export, ExportError, Line, is_default, number_in};
+use super::lines::{AlarmLine, AttendanceLine, Line};
+use super::{Emit, Export, ExportError, number_in};
 use crate::tables::alarms;
 use crate::tables::attendance::{ATTENDANCE, attendance_at};
 use crate::tables::rows::{postcard_at, u64_at};
-
-/// An alarm whose roll call was not erased.
-#[derive(Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-#[expect(missing_docs, reason = "the fields are specified with the format")]
-pub struct AlarmLine {
-    pub conversation: u64,
-    pub message: u64,
-    pub person: u64,
-    pub time_ms: u64,
-    pub mode: u64,
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub silent: bool,
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub drill: bool,
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub latest: bool,
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub ended_ms: Option<u64>,
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub ended_by: u64,
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub answered: bool,
-}
-
-/// A person in the roll call of an alarm.
-#[derive(Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-#[expect(missing_docs, reason = "the fields are specified with the format")]
-pub struct AttendanceLine {
-    pub conversation: u64,
-    pub message: u64,
-    pub person: u64,
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub answer: u64,
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub delay_s: u64,
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub by: u64,
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub called_for_help: bool,
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub unreachable: bool,
-}
 
 impl Export<'_> {
     pub(super) fn alarms(&self, emit: Emit<'_>) -> Result<(), ExportError> {
