@@ -273,8 +273,10 @@ impl Summary {
 
     /// Fails if there is a kind of write that no run has logged, so that a new one cannot bypass the simulator.
     fn check_write_coverage(&self) -> Result<()> {
-        // Only a legacy gRPC login causes `bind_address`, and the simulator has no HTTP/2 client.
-        let ops = OPS.iter().flatten().copied().chain(watch::REMOVALS).filter(|&op| op != "bind_address");
+        // Only a legacy gRPC login causes `bind_address`, and the simulator has no HTTP/2 client. `reset_second_factor`
+        // exists only in stored logs: servers now propose `restore_access` for that.
+        let is_sent = |op: &&str| !["bind_address", "reset_second_factor"].contains(op);
+        let ops = OPS.iter().flatten().copied().chain(watch::REMOVALS).filter(is_sent);
         let missing: Vec<_> = ops.filter(|op| !self.counts.contains_key(&watch::write_counter(op))).collect();
         ensure!(missing.is_empty(), "no client sends {missing:?}: add each to tests/sim/src/users, with an invariant");
         Ok(())
