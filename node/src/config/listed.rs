@@ -3,6 +3,8 @@
 use admin_cli::time::Time;
 use clap::{CommandFactory as _, ValueEnum};
 use node_base::fairness::rate::Rates;
+use node_consensus::cluster::identity::IDENTITY;
+use node_consensus::cluster::passphrase;
 use serde::{Deserialize, Serialize};
 use wire::replication::rpc::NodeSettings;
 
@@ -82,8 +84,12 @@ pub fn settings(config: &Config) -> Vec<Setting> {
     let allows_download = backups.as_ref().is_some_and(|plan| plan.allows_download);
     let backups = match backups {
         None => none(),
-        Some(BackupPlan { directory, every, keep, .. }) => {
-            format!("{}, every {}, {keep} are kept", directory.display(), Time(*every))
+        Some(BackupPlan { directory, every, keep, passphrase_file, .. }) => {
+            // A new cluster generates a passphrase.
+            let is_new = !data_dir.join(IDENTITY).exists();
+            let has_keys = passphrase_file.is_some() || is_new || passphrase::file(data_dir).is_some();
+            let keys = if has_keys { "with" } else { "without" };
+            format!("{}, every {}, {keep} are kept, {keys} the CA key", directory.display(), Time(*every))
         }
     };
     let (web_cert, web_key) = web.certificate.as_ref().map(|(chain, key)| (chain.display(), key.display())).unzip();

@@ -29,8 +29,12 @@ function assertKept(frozen, found) {
   for (const [at, object] of frozen.entries()) assert.partialDeepStrictEqual(found[at], object);
 }
 
+/** Types of lines that the first format of exports did not have. */
+const LATER_LINES = ["alarm", "attendance", "report"];
+
 export async function checkExport(_t, site) {
-  assertKept(await site.readJson("export.json"), await site.exported());
+  const found = (await site.exported()).filter(({ type }) => !LATER_LINES.includes(type));
+  assertKept(await site.readJson("export.json"), found);
 }
 
 export async function checkAuditLog(_t, site, { audit }) {
