@@ -299,7 +299,7 @@ test("files and pictures", async (t) => {
     await cluster.nodes[0].kill();
     await Promise.all(cluster.nodes.slice(1).map((node) => node.start()));
     assert.ok((await save(page, stored("kept")))[1].equals(bytes));
-    await waitFor("each message once", async () => (await messages(page).count()) === 5);
+    await waitFor("each message once", async () => (await messages(page).count()) === 11);
   });
 });
 
