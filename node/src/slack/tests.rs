@@ -587,14 +587,14 @@ fn work_is_linear_in_webhook_bodies() {
         "text=*a*+%2Ab&payload=%7B%7D",
         "plain *text* with `marks` @all\n",
     ];
-    work::assert_linear(&samples.map(Vec::from), 100, |body| drop(parse(body, "")));
+    growth::assert_linear(&samples.map(Vec::from), 100, |body| drop(parse(body, "")));
 }
 
 #[test]
 #[ignore = "third-party"]
 fn work_is_linear_in_imported_markdown() {
     let samples = ["**a** _b_ ~~c~~ `d` [e](http://a.org) ![f](g) @ann :tada:\n# h\n> i\n```\nj\n```\n|k|\\*"];
-    work::assert_linear(&samples.map(Vec::from), 60, |text| {
+    growth::assert_linear(&samples.map(Vec::from), 60, |text| {
         Converter::new(&Ann).markdown(&String::from_utf8_lossy(text));
     });
 }

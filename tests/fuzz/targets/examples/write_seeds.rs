@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::{env, fs};
 
 use fuzz_targets::{TARGETS, seeds};
-use work::Pattern;
+use growth::Pattern;
 
 /// Size of the long inputs: nearly that of the longest message.
 const LONG_BYTES: usize = 60_000;

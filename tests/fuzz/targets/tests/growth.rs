@@ -6,7 +6,7 @@ use fuzz_targets::TARGETS;
 
 fn check_target(name: &str, patterns: usize) {
     let target = TARGETS.iter().find(|target| target.name == name).expect("a target of this name");
-    work::assert_linear(&(target.seeds)(), patterns, target.run);
+    growth::assert_linear(&(target.seeds)(), patterns, target.run);
 }
 
 macro_rules! targets {
@@ -53,7 +53,7 @@ fn work_is_linear_in_pasted_html() {
         "<ul><li>a<ol><li><a href='http://a.org'>b</a></li></ol></li></ul><blockquote>c<br></blockquote>",
         "<table><tr><th>a|</th><td style='font-weight:700'>&amp;b</td></tr></table><style>.a{}</style><!--c-->",
     ];
-    work::assert_linear(&samples.map(Vec::from), 40, |html| {
+    growth::assert_linear(&samples.map(Vec::from), 40, |html| {
         let html = String::from_utf8_lossy(html);
         Clipboard { html: &html, plain: &html }.markup("", 0..0);
     });
@@ -64,5 +64,5 @@ fn work_is_linear_in_pasted_html() {
 fn work_is_linear_in_links() {
     let samples =
         ["samira://a.org:5555,[::1]:5556#abcdefghijklmnopqrstuvwxyz/code", "https://a.org/?nodes=b:1,c:2#pin/code"];
-    work::assert_linear(&samples.map(Vec::from), 20, |link| drop(String::from_utf8_lossy(link).parse::<Link>()));
+    growth::assert_linear(&samples.map(Vec::from), 20, |link| drop(String::from_utf8_lossy(link).parse::<Link>()));
 }
