@@ -26,7 +26,7 @@ use node_base::program::NODE;
 use node_base::trace_hooks::{self, Step};
 use node_consensus::cluster::addresses::{address_now, joiner_address, own_address};
 use node_consensus::cluster::identity::{DataDir, Identity, IdentityError, Names};
-use node_consensus::cluster::{passphrase, takes_place_of};
+use node_consensus::cluster::takes_place_of;
 use node_consensus::quic::join_client::{JoinError, ask_to_join};
 use node_consensus::quic::probe;
 use node_consensus::trust::WRONG_SERVER;
@@ -36,6 +36,7 @@ use rustls::pki_types::CertificateDer;
 use wire::replication::entry::Member;
 use wire::replication::join::{JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 
+use crate::backup::passphrase::file::PassphraseFile;
 use crate::backup::weak_passphrase;
 use crate::config::error::ConfigError;
 use crate::config::resolved::{CodeSource, Config};
@@ -398,7 +399,7 @@ pub fn bootstrap(config: &Config, data: &DataDir, listen: SocketAddr) -> Result<
     }
     // A passphrase that cannot be read is left to the backups to report, because `node setup` creates it only later.
     if let Some(plan) = &config.backups
-        && let Some(file) = plan.passphrase_file.clone().or_else(|| passphrase::file(data.path()))
+        && let Some(file) = PassphraseFile::new(plan.passphrase_file.clone(), data.path()).in_use()
         && weak_passphrase::is_in(&file)
     {
         return Err(BootstrapError::WeakPassphrase { file });

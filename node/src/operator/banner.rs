@@ -60,6 +60,8 @@ pub struct Banner {
 impl Banner {
     /// The banner as text. Each line ends with a line feed.
     pub fn text(&self) -> String {
+        let program = shell_word(&self.program);
+        let data = shell_word(&self.data_dir.display().to_string());
         let mut lines = vec![format!("Samira server {} of cluster {}", self.name, self.cluster)];
         let mut fact = |what: &str, value: String| lines.push(format!("  {what:<14}{value}"));
         fact("listening on", format!("{} (TCP for clients, UDP for servers)", self.listen));
@@ -81,15 +83,12 @@ impl Banner {
             fact("admins", no_administrator(&self.program, &self.data_dir));
         }
         if self.needs_invitation {
-            let program = shell_word(&self.program);
-            let data = shell_word(&self.data_dir.display().to_string());
             fact("sign-up", format!("by invitation; `{program} invite create --data-dir {data}` prints a link"));
         }
         if let Some(warning) = &self.warning {
             lines.push(format!("  WARNING       {warning}"));
         }
         if let Some(code) = &self.join_code {
-            let program = shell_word(&self.program);
             let peer = &self.address;
             if !self.listen.ip().is_loopback() {
                 lines.push("To add a server, run on the next machine:".to_owned());
@@ -104,8 +103,6 @@ impl Banner {
             }
             lines.push(format!("The code works once, within 15 minutes; `{NODE} join-code` creates another."));
         } else {
-            let program = shell_word(&self.program);
-            let data = shell_word(&self.data_dir.display().to_string());
             lines.push(format!(
                 "To add a server: `{program} join-code --data-dir {data}` prints the line to run on the next machine."
             ));

@@ -84,7 +84,8 @@ fn input_past_a_limit_is_refused_before_it_is_read() {
     let path = cluster.profile("huge.jpg");
     fs::write(&path, b"\xff\xd8\xff").unwrap();
     File::options().write(true).open(&path).unwrap().set_len(1100 << 20).unwrap();
-    let (huge, long) = (path.to_str().unwrap(), "x".repeat(100_000));
+    let huge = path.to_str().unwrap();
+    let long = "x".repeat(100_000);
     for (words, code, error) in [
         (&["send", "bob", "--file", huge][..], REFUSED, "at most 1024 MiB"),
         (&["send", "bob", "--queue", "--file", huge], REFUSED, "at most 1024 MiB"),

@@ -19,7 +19,7 @@ fn try_run(node: &Node, line: &str) -> Result<Value, String> {
 }
 
 #[track_caller]
-fn run(node: &Node, line: &str) -> Value {
+pub(crate) fn run(node: &Node, line: &str) -> Value {
     try_run(node, line).unwrap()
 }
 
@@ -30,7 +30,7 @@ fn check_refused(node: &Node, line: &str, reason: &str) {
 }
 
 /// Sends a request that begins a session, and returns the code of its refusal, if there is one.
-fn refusal(node: &Node, request: Request<'_>) -> Option<Code> {
+pub(crate) fn refusal(node: &Node, request: Request<'_>) -> Option<Code> {
     Client::connect(node.address(), Codec::Samira2).unwrap().authenticate(request).unwrap().err()
 }
 
@@ -39,7 +39,7 @@ fn code(link: &str) -> &str {
 }
 
 /// Signs up with a link, or without one if it is empty.
-fn sign_up(node: &Node, username: &str, link: &str) -> Option<Code> {
+pub(crate) fn sign_up(node: &Node, username: &str, link: &str) -> Option<Code> {
     let password = &password(username);
     refusal(node, Request::Signup(Signup { username, password, invitation: code(link), ..Signup::default() }))
 }

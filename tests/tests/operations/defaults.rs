@@ -3,13 +3,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use harness::cluster::{Cluster, FIRST_RUN, Node, bare_command, json_answer, run_to_end};
-use harness::v2_client::{Client, login, password};
+use harness::cluster::{Cluster, FIRST_RUN, Node, bare_command, run_to_end};
+use harness::v2_client::{login, password};
 use harness::{wait_for, wait_until};
-use serde_json::Value;
-use wire::codec::Codec;
-use wire::v2::request::Signup;
-use wire::v2::{Code, Request};
+use wire::v2::Code;
+
+use crate::administration::{refusal, run, sign_up};
 
 const CHOSEN: &str = "seven otters juggle plums beside the weir";
 
@@ -17,23 +16,8 @@ fn as_real_site(node: &mut Node) {
     node.env.push((FIRST_RUN.into(), "true".into()));
 }
 
-#[track_caller]
-fn run(node: &Node, line: &str) -> Value {
-    json_answer(&node.cli(&Vec::from_iter(line.split(' ').chain(["--json"])))).unwrap()
-}
-
 fn passphrase_of(node: &Node) -> String {
     run(node, "passphrase show")["recovery_passphrase"].as_str().unwrap().to_owned()
-}
-
-/// Sends a request that begins a session, and returns the code of its refusal, if there is one.
-fn refusal(node: &Node, request: Request<'_>) -> Option<Code> {
-    Client::connect(node.address(), Codec::Samira2).unwrap().authenticate(request).unwrap().err()
-}
-
-fn sign_up(node: &Node, username: &str, invitation: &str) -> Option<Code> {
-    let password = &password(username);
-    refusal(node, Request::Signup(Signup { username, password, invitation, ..Signup::default() }))
 }
 
 fn newest_backup(node: &Node) -> Option<PathBuf> {
@@ -69,7 +53,7 @@ fn a_new_cluster_that_others_can_reach_admits_only_invited_people() {
     assert!(matches!(sign_up(first, "eve", ""), Some(Code::SignupClosed | Code::BadInvitation)));
     first.wait_printed("by invitation; ");
     let link = run(first, "invite create")["link"].as_str().unwrap().to_owned();
-    assert_eq!(sign_up(first, "ann", link.rsplit('/').next().unwrap()), None);
+    assert_eq!(sign_up(first, "ann", &link), None);
 }
 
 #[test]

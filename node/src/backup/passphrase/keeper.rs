@@ -219,10 +219,7 @@ impl Keeper {
                 let unseen = Provenance { origin: Origin::Generated, is_known: false };
                 self.publish(&stored, unseen, &self.generate()?).await?;
             }
-            (Step::Adopt, _, Some((shared, _))) => {
-                self.save(Some(shared.passphrase.clone()), &shared.passphrase).await?
-            }
-            (Step::KeepOwn, _, Some((shared, _))) => self.save(None, &shared.passphrase).await?,
+            (Step::Adopt | Step::KeepOwn, _, Some((shared, _))) => self.save(&shared.passphrase, step).await?,
             (Step::Nothing, _, Some(_)) => self.note_mismatch(base),
             _ => {}
         }
@@ -242,20 +239,22 @@ impl Keeper {
     ) -> Result<(), PassphraseError> {
         self.parts.records.write(old.revision, &provenance, &Shared::replacing(old.secret.as_ref(), new)).await?;
         tracing::info!(origin = ?provenance.origin, "the cluster has a new recovery passphrase");
-        self.save(Some(new.to_owned()), new).await
+        self.save(new, Step::Adopt).await
     }
 
-    /// Records a merge with the `shared` passphrase, after storing the `adopted` one in the data directory.
-    async fn save(&self, adopted: Option<String>, shared: &str) -> Result<(), PassphraseError> {
+    /// Records a merge with the `shared` passphrase, which [`Step::Adopt`] also stores in the data directory.
+    async fn save(&self, shared: &str, step: Step) -> Result<(), PassphraseError> {
         let data = self.parts.data.clone();
         let file = self.parts.file.clone();
+        let is_adopted = step == Step::Adopt;
+        let passphrase = shared.to_owned();
         let shared = Digest::of(shared);
         let merged = spawn_blocking(move || {
-            if let Some(adopted) = adopted.as_ref().filter(|&adopted| data.passphrase().as_ref() != Some(adopted)) {
-                data.save_passphrase(adopted)?;
+            if is_adopted && data.passphrase().as_ref() != Some(&passphrase) {
+                data.save_passphrase(&passphrase)?;
             }
             let own = sealed::passphrase(&file.source()).ok().map(|own| Digest::of(&own));
-            let overrides_configured = adopted.is_some() && own.as_ref() != Some(&shared);
+            let overrides_configured = is_adopted && own.as_ref() != Some(&shared);
             let merged = Merged { own, shared, overrides_configured };
             if file.merged().as_ref() != Some(&merged) {
                 merged.save(&data)?;

@@ -45,6 +45,7 @@ use crate::credential::StoredCredential;
 use crate::features::admin::boards;
 use crate::features::admin::calls::set_meeting_url;
 use crate::features::alarm_lifecycle;
+use crate::features::alarm_lifecycle::row::is_live_bot;
 use crate::file::Attachment;
 use crate::message::{Details, Message, References};
 use crate::op::{Cost, Op};
@@ -735,8 +736,10 @@ impl<S: State> Importer<'_, S> {
 
     fn add_board(&mut self, person: u64, device: u64) -> Step<S> {
         let user = self.user(person)?;
-        let is_live_bot = self.state.user(user)?.is_some_and(|account| account.live && account.flags.bot);
-        if is_live_bot && self.state.device(device)?.is_none() && self.state.position(device)?.is_none() {
+        if is_live_bot(self.state, user)?
+            && self.state.device(device)?.is_none()
+            && self.state.position(device)?.is_none()
+        {
             AddDevice { device, name: boards::DEVICE_NAME, token_hash: None }.add(self.state, self.at, user)?;
             self.write(&Change::BoardDeclared { device })?;
             log_out(self.state, self.at, user, device, Revocation::BotTokenChanged)?;

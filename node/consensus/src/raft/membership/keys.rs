@@ -102,9 +102,8 @@ impl Keys {
     ) -> Vec<CrossSigner> {
         let known = |cross_signature| {
             let (by, proven) = cross_signer(cross_signature, (node, key), cluster_id)?;
-            let is_removed = self.roster.borrow().removed.contains_key(&by);
             let listed_at = Purpose::of(cross_signature, cluster_id).listed_at();
-            let is_trusted = self.of(by) == Some(proven) && self.is_listed(by) && !is_removed;
+            let is_trusted = self.of(by) == Some(proven) && self.may_vouch(by);
             is_trusted.then_some(CrossSigner { node: by, listed_at })
         };
         cross_signatures.iter().take(CROSS_SIGNATURES_MAX).filter_map(known).collect()
@@ -114,10 +113,14 @@ impl Keys {
     /// own list decides.
     pub fn is_vouched_for(&self, signers: &[CrossSigner]) -> bool {
         let known_index = self.known_members_index();
-        signers.iter().any(|signer| {
-            let is_removed = self.roster.borrow().removed.contains_key(&signer.node);
-            signer.listed_at.is_some_and(|index| index > known_index) && self.is_listed(signer.node) && !is_removed
-        })
+        signers
+            .iter()
+            .any(|signer| signer.listed_at.is_some_and(|index| index > known_index) && self.may_vouch(signer.node))
+    }
+
+    /// Whether `node` is listed, and its removal has not begun.
+    fn may_vouch(&self, node: u64) -> bool {
+        self.is_listed(node) && !self.roster.borrow().removed.contains_key(&node)
     }
 
     /// Log index of the newest membership entry whose members this node knows.
