@@ -65,7 +65,7 @@ impl Drop for Background {
 }
 
 /// Prefixes of the variables that cargo sets for the package it runs.
-const OF_A_PACKAGE: [&str; 3] = ["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_BIN_"];
+const OF_A_PACKAGE: [&str; 4] = ["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_BIN_", "OUT_DIR"];
 
 /// Makes an empty directory, in place of the one that is there.
 pub(crate) fn empty_directory(path: &Path) -> Result<()> {
