@@ -16,8 +16,9 @@ const PAYLOAD_KEYS: [&str; 2] = ["payload", "payload_json"];
 /// Fields of a form that hold a list in JSON.
 const LIST_KEYS: [&str; 2] = ["attachments", "blocks"];
 
-/// Fields that may follow a text that is not percent-encoded. Any other `&name=` is taken as a part of that text.
-const TRAILING_KEYS: [&str; 6] = ["title", "subject", "username", "channel", "icon_emoji", "token"];
+/// Fields that may follow a text that is not percent-encoded, as secrets may. Any other `&name=` is taken as a part of
+/// that text.
+const TRAILING_KEYS: [&str; 5] = ["title", "subject", "username", "channel", "icon_emoji"];
 
 /// Reasons why the body of a webhook request cannot be posted as a message.
 #[derive(Debug, thiserror::Error)]
@@ -140,7 +141,9 @@ impl Form {
             // As a field of its own, the end of `text=R&D=5 is fine` would be lost, because Slack's format ignores it.
             let continues_text = piece.contains(' ') && fields.last().is_some_and(|field| field.name == "text");
             let may_be_text = is_last_unencoded || continues_text;
-            let is_expected = |name: &str| !may_be_text || is_content_key(name) || TRAILING_KEYS.contains(&name);
+            let is_expected = |name: &str| {
+                !may_be_text || is_content_key(name) || TRAILING_KEYS.contains(&name) || secrets::is_secret(name)
+            };
             match piece.split_once('=').filter(|(name, _)| is_name(name) && is_expected(name)) {
                 // JSON that is not encoded may contain anything that looks like a field, so it takes the rest of the body.
                 Some((name, value)) if PAYLOAD_KEYS.contains(&name) && begins_json_object(value) => {

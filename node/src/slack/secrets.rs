@@ -31,16 +31,17 @@ pub(super) fn is_secret(key: &str) -> bool {
 /// of any other value cannot be found.
 pub(super) fn hide_in_json(json: &str) -> String {
     let is_valid = serde_json::from_str::<IgnoredAny>(json).is_ok();
+    let quotes = if is_valid { &['"'][..] } else { &['"', '\''] };
     let mut shown = String::with_capacity(json.len());
     let mut rest = json;
-    while let Some((text, after_quote)) = rest.split_once('"') {
-        shown.extend([text, "\""]);
+    while let Some((text, after_quote)) = rest.split_once(quotes) {
+        shown.push_str(&rest[..=text.len()]);
         rest = after_quote;
         // After a backslash, the quote is a part of a string.
         if let Some(value) = after_quote.trim_start().strip_prefix(':').map(str::trim_start)
             && !text.ends_with('\\')
             && is_secret(text)
-            && (is_valid || value.starts_with('"'))
+            && (is_valid || value.starts_with(quotes))
             && let Some(after_value) = skip_secret(value)
         {
             shown.extend([": \"", HIDDEN, "\""]);
@@ -54,6 +55,9 @@ pub(super) fn hide_in_json(json: &str) -> String {
 fn skip_secret(json: &str) -> Option<&str> {
     if ["true", "false", "null", "\"\""].iter().any(|harmless| json.starts_with(harmless)) {
         return None;
+    }
+    if let Some(quoted) = json.strip_prefix('\'') {
+        return quoted.split_once('\'').map(|(_, rest)| rest);
     }
     let mut values = Deserializer::from_str(json).into_iter::<IgnoredAny>();
     values.next()?.ok()?;

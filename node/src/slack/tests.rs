@@ -396,6 +396,9 @@ fn secrets_of_the_sender_are_never_shown() {
         r#"{"text": "db1 is 19" wide", "token": "s3cr3t"}"#,
         "{'host': 'db1', 'secret': 's3cr3t'}",
         "host=db1&api_key=s3cr3t",
+        "message=db1 is full&password=s3cr3t",
+        "text=db1 is full&api_key=s3cr3t s3cr3t",
+        "{'text': 'db1's disk is full', 'token':'s3cr3t'}",
         &too_long_to_indent,
     ] {
         let text = posted(body);
