@@ -36,9 +36,12 @@ tag -Keys:GPSCoordinates=48.8584,2.2945 -Keys:Make=Apple iphone.mov
 film $h264 -metadata location=$place converted.mkv
 printf '1\n00:00:00,000 --> 00:00:00,400\nISO 100, GPS (2.2945, 48.8584, 19)\n' >route.srt
 film -i route.srt $h264 -c:s mov_text drone.mp4
+film -i route.srt $h264 -c:s mov_text -movflags empty_moov+frag_keyframe fragments.mp4
+film -i route.srt $h264 -c:s mov_text -movflags empty_moov+default_base_moof+frag_every_frame relative.mp4
 rm route.srt
 cat photo.jpg android.mp4 >motion.jpg
 
 # No tool writes the other formats, so they are assembled from these.
 film $h264 -f mpegts -mpegts_m2ts_mode 1 camcorder.mts
 python3 ../assemble.py
+ffmpeg -v error -i camcorder.mts -c copy -f mpegts converted.m2t

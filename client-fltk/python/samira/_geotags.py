@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 import zlib
 from collections.abc import Iterator
+from enum import Enum, auto
 from itertools import islice, takewhile
 from typing import Literal, NamedTuple
 
@@ -41,8 +42,8 @@ def without_geotags(data: bytes) -> bytes:
         _blank_boxes(scan, 0)
     elif data.startswith(_TIFF):
         _Tiff(scan, 0).blank()
-    elif data[4 : 3 * _PACKET_BYTES : _PACKET_BYTES] == b"GGG" and data[5] & 0xFE == 0x40:
-        _blank_avchd(scan)
+    elif stride := _packet_stride(data):
+        _blank_avchd(scan, stride)
     elif not data.startswith(_PNG) and not _OTHER_FORMATS.match(data):
         return data
 
@@ -258,6 +259,7 @@ def _blank_boxes(scan: _Scan, start: int) -> None:
     pending = _boxes(scan, range(start, len(scan.data)))
     media_parts = [box.body for box in pending if box.kind == b"mdat"] or [range(0)]
     media = range(media_parts[0].start, media_parts[-1].stop)
+    _blank_fragments(scan, pending, start, media)
     while pending:
         box = pending.pop()
         if box.kind in _CONTAINERS:
@@ -285,12 +287,28 @@ def _blank_keyed_items(scan: _Scan, parts: dict[bytes, range]) -> None:
                 scan.fill(data.body[8:])
 
 
-def _blank_track(scan: _Scan, table: dict[bytes, range], base: int, media: range) -> None:
+class _Content(Enum):
+    TELEMETRY = auto()
+    SUBTITLES = auto()
+
+
+def _content(scan: _Scan, table: dict[bytes, range]) -> _Content | None:
     description = scan.read(table.get(b"stsd", range(0)))
     kind = description[12:16]
-    is_subtitle = kind in (b"text", b"tx3g")
-    has_route = kind in _TELEMETRY_FORMATS or (kind == b"mebx" and b"location" in description.lower())
-    if not (is_subtitle or has_route) or b"stsz" not in table:
+    if kind in _TELEMETRY_FORMATS or (kind == b"mebx" and b"location" in description.lower()):
+        return _Content.TELEMETRY
+    return _Content.SUBTITLES if kind in (b"text", b"tx3g") else None
+
+
+def _blank_samples(scan: _Scan, content: _Content, start: int, length: int, media: range) -> None:
+    samples = range(start, min(start + length, media.stop))
+    if start in media and (content is _Content.TELEMETRY or _SUBTITLE_MARKS.search(scan.read(samples))):
+        scan.fill(samples)
+
+
+def _blank_track(scan: _Scan, table: dict[bytes, range], base: int, media: range) -> None:
+    content = _content(scan, table)
+    if not content or b"stsz" not in table:
         return
 
     common_size = scan.number(table[b"stsz"].start + 4, 4)
@@ -302,9 +320,66 @@ def _blank_track(scan: _Scan, table: dict[bytes, range], base: int, media: range
     for number, at in enumerate(offsets, 1):
         samples = runs.get(number, samples)
         start = base + scan.number(at, offset_bytes)
-        chunk = range(start, min(start + (samples * common_size or sum(islice(sizes, samples))), media.stop))
-        if start in media and (has_route or _SUBTITLE_MARKS.search(scan.read(chunk))):
-            scan.fill(chunk)
+        _blank_samples(scan, content, start, samples * common_size or sum(islice(sizes, samples)), media)
+
+
+def _of_kind(scan: _Scan, part: range, kind: bytes) -> list[range]:
+    return [box.body for box in _boxes(scan, part) if box.kind == kind]
+
+
+def _field_bytes(flags: int) -> int:
+    return 4 * bin(flags).count("1")
+
+
+def _route_tracks(scan: _Scan, movie: range) -> dict[int, _Content]:
+    tracks = {}
+    for track in _of_kind(scan, movie, b"trak"):
+        parts = _bodies(_boxes(scan, track))
+        header = parts.get(b"tkhd")
+        for kind in (b"mdia", b"minf", b"stbl"):
+            parts = _bodies(_boxes(scan, parts.get(kind, range(0))))
+        if header and (content := _content(scan, parts)):
+            tracks[scan.number(header.start + (20 if scan.number(header.start, 1) == 1 else 12), 4)] = content
+    return tracks
+
+
+def _blank_fragments(scan: _Scan, boxes: list[_Box], base: int, media: range) -> None:
+    fragments = [box for box in boxes if box.kind == b"moof"]
+    movie = _bodies(boxes).get(b"moov", range(0))
+    if not fragments or not (tracks := _route_tracks(scan, movie)):
+        return
+    defaults = _of_kind(scan, _bodies(_boxes(scan, movie)).get(b"mvex", range(0)), b"trex")
+    sample_bytes = {scan.number(fields.start + 4, 4): scan.number(fields.start + 16, 4) for fields in defaults}
+
+    for fragment in fragments:
+        end = fragment.start
+        for part in _of_kind(scan, fragment.body, b"traf"):
+            if not (header := _bodies(_boxes(scan, part)).get(b"tfhd")):
+                return
+            flags = scan.number(header.start + 1, 3)
+            track = scan.number(header.start + 4, 4)
+            if flags & 0x1:
+                end = base + scan.number(header.start + 8, 8)
+            elif flags & 0x20000:
+                end = fragment.start
+            size_at = header.start + 8 + 8 * (flags & 0x1) + _field_bytes(flags & 0xA)
+            common_size = scan.number(size_at, 4) if flags & 0x10 else sample_bytes.get(track, 0)
+
+            origin = end
+            for run in _of_kind(scan, part, b"trun"):
+                start, end = _locate_run(scan.read(run), origin, end, common_size)
+                if track in tracks:
+                    _blank_samples(scan, tracks[track], start, end - start, media)
+
+
+def _locate_run(run: bytes, origin: int, previous: int, common_size: int) -> tuple[int, int]:
+    flags = int.from_bytes(run[1:4], "big")
+    count = int.from_bytes(run[4:8], "big")
+    start = origin + int.from_bytes(run[8:12], "big", signed=True) if flags & 0x1 else previous
+    if not flags & 0x200:
+        return start, start + count * common_size
+    sizes = range(8 + _field_bytes(flags & 0x105), len(run), _field_bytes(flags & 0xF00))[:count]
+    return start, start + sum(int.from_bytes(run[at : at + 4], "big") for at in sizes)
 
 
 # ---- Matroska --------------------------------------------------------------------------------------------------------
@@ -358,7 +433,8 @@ def _blank_matroska(scan: _Scan) -> None:
 
 # ---- AVCHD -----------------------------------------------------------------------------------------------------------
 
-_PACKET_BYTES = 192
+_PACKET_BYTES = 188
+_TIMESTAMP_BYTES = 4
 _FRAME_START_PACKETS = 16
 _FRAME_START = re.compile(rb"\0\0\x01[\xe0-\xef]")
 _CAMERA_MESSAGE = re.compile(rb"\x20\x0c\x9a\x66MDPM(.)", re.DOTALL)
@@ -371,16 +447,24 @@ class _Packet(NamedTuple):
     payload: range
 
 
+def _packet_stride(data: bytes) -> int | None:
+    for first in (_TIMESTAMP_BYTES, 0):
+        stride = first + _PACKET_BYTES
+        if data[first : 3 * stride : stride] == b"GGG" and data[first + 1] & 0xFE == 0x40:
+            return stride
+    return None
+
+
 def _packet(data: bytes, at: int) -> _Packet:
-    high, low, flags, adaptation_bytes = data[at + 5 : at + 9]
+    high, low, flags, adaptation_bytes = data[at + 1 : at + 5]
     skipped = 1 + adaptation_bytes if flags & 0x20 else 0
-    return _Packet((high & 0x1F) << 8 | low, bool(high & 0x40), range(at + 8 + skipped, at + _PACKET_BYTES))
+    return _Packet((high & 0x1F) << 8 | low, bool(high & 0x40), range(at + 4 + skipped, at + _PACKET_BYTES))
 
 
-def _blank_avchd(scan: _Scan) -> None:
-    starts = range(0, len(scan.data) - _PACKET_BYTES + 1, _PACKET_BYTES)
+def _blank_avchd(scan: _Scan, stride: int) -> None:
+    starts = range(stride - _PACKET_BYTES, len(scan.data) - _PACKET_BYTES + 1, stride)
     for index, at in enumerate(starts):
-        if not scan.data[at + 5] & 0x40:
+        if not scan.data[at + 1] & 0x40:
             continue
         first = _packet(scan.data, at)
         if _FRAME_START.match(scan.data, first.payload.start, first.payload.stop):

@@ -3,13 +3,13 @@
 
 use super::scan::{Scan, Source};
 
-/// Bytes of a packet, and of the timestamp that precedes its header.
-const PACKET_BYTES: usize = 192;
+/// Bytes of a packet. Camcorders put a timestamp before each, and programs that convert to `.ts` drop it.
+const PACKET_BYTES: usize = 188;
 const TIMESTAMP_BYTES: usize = 4;
 const SYNC_BYTE: u8 = 0x47;
 
-/// Bytes at the start of a file that [`is_stream`] needs.
-pub(super) const START_BYTES: usize = 3 * PACKET_BYTES;
+/// Bytes at the start of a file that [`packet_stride`] needs.
+pub(super) const START_BYTES: usize = 3 * (TIMESTAMP_BYTES + PACKET_BYTES);
 
 /// Packets that are read at a time, and those from the start of a frame on in which the message is looked for.
 const WINDOW_PACKETS: usize = 4096;
@@ -23,9 +23,13 @@ const GPS_TAGS: std::ops::RangeInclusive<u8> = 0xb0..=0xca;
 /// H.264 inserts the last of these bytes wherever data could look like a start code.
 const ESCAPE: [u8; 3] = [0, 0, 3];
 
-pub(super) fn is_stream(start: &[u8]) -> bool {
-    let begins_with_table = start.get(TIMESTAMP_BYTES + 1).is_some_and(|flags| flags & 0xfe == 0x40);
-    begins_with_table && (0..3).all(|packet| start.get(packet * PACKET_BYTES + TIMESTAMP_BYTES) == Some(&SYNC_BYTE))
+/// Bytes from one packet to the next, if the file is a transport stream.
+pub(super) fn packet_stride(start: &[u8]) -> Option<usize> {
+    [TIMESTAMP_BYTES + PACKET_BYTES, PACKET_BYTES].into_iter().find(|stride| {
+        let first = stride - PACKET_BYTES;
+        let begins_with_table = start.get(first + 1).is_some_and(|flags| flags & 0xfe == 0x40);
+        begins_with_table && (0..3).all(|packet| start.get(first + packet * stride) == Some(&SYNC_BYTE))
+    })
 }
 
 struct Packet<'a> {
@@ -37,10 +41,12 @@ struct Packet<'a> {
 }
 
 impl<'a> Packet<'a> {
-    fn parse(bytes: &'a [u8; PACKET_BYTES], at: u64) -> Self {
-        let [_, high, low, flags, adaptation_bytes, ..] = bytes[TIMESTAMP_BYTES..] else { unreachable!() };
+    /// `bytes` are at the offset `at`, and end with the packet.
+    fn parse(bytes: &'a [u8], at: u64) -> Self {
+        let header = bytes.len() - PACKET_BYTES;
+        let [_, high, low, flags, adaptation_bytes, ..] = bytes[header..] else { unreachable!() };
         let skipped = if flags & 0x20 == 0 { 0 } else { 1 + usize::from(adaptation_bytes) };
-        let start = PACKET_BYTES.min(TIMESTAMP_BYTES + 4 + skipped);
+        let start = bytes.len().min(header + 4 + skipped);
         Self {
             stream: u16::from_be_bytes([high & 0x1f, low]),
             begins_frame: high & 0x40 != 0,
@@ -50,12 +56,12 @@ impl<'a> Packet<'a> {
     }
 }
 
-pub(super) async fn blank(scan: &mut Scan<impl Source>) {
-    for start in (0..scan.size()).step_by(WINDOW_PACKETS * PACKET_BYTES) {
-        let window = scan.read(start, (WINDOW_PACKETS + FRAME_START_PACKETS) * PACKET_BYTES).await;
-        let offsets = (start..).step_by(PACKET_BYTES);
+pub(super) async fn blank(scan: &mut Scan<impl Source>, stride: usize) {
+    for start in (0..scan.size()).step_by(WINDOW_PACKETS * stride) {
+        let window = scan.read(start, (WINDOW_PACKETS + FRAME_START_PACKETS) * stride).await;
+        let offsets = (start..).step_by(stride);
         let packets =
-            Vec::from_iter(window.as_chunks().0.iter().zip(offsets).map(|(bytes, at)| Packet::parse(bytes, at)));
+            Vec::from_iter(window.chunks_exact(stride).zip(offsets).map(|(bytes, at)| Packet::parse(bytes, at)));
         for (index, first) in packets.iter().enumerate().take(WINDOW_PACKETS) {
             if first.begins_frame && matches!(first.payload, [0, 0, 1, 0xe0..=0xef, ..]) {
                 let later = packets[index + 1..].iter().take(FRAME_START_PACKETS);

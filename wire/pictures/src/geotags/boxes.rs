@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use super::fragments;
 use super::scan::{Scan, Source, big_endian, mentions, names_position};
 use super::tracks::{self, SampleTable};
 
@@ -15,10 +16,10 @@ const DASH_CAM_RECORD_BYTES_MAX: u64 = 1 << 17;
 const DATA_HEADER_BYTES: u64 = 8;
 
 /// A box, under QuickTime's name for it.
-struct Atom {
-    kind: [u8; 4],
-    start: u64,
-    body: Range<u64>,
+pub(super) struct Atom {
+    pub(super) kind: [u8; 4],
+    pub(super) start: u64,
+    pub(super) body: Range<u64>,
 }
 
 /// Whether a file of `size` bytes begins with a box. The size tells it from a text such as "The free…".
@@ -50,6 +51,7 @@ pub(super) async fn blank(scan: &mut Scan<impl Source>, start: u64) {
     let mut pending = children(scan, start..size).await;
     let media = pending.iter().filter(|atom| &atom.kind == b"mdat").map(|atom| atom.body.clone());
     let media = media.reduce(|first, last| first.start..last.end).unwrap_or_default();
+    fragments::blank(scan, &pending, start, &media).await;
 
     while let Some(atom) = pending.pop() {
         match &atom.kind {
@@ -81,7 +83,7 @@ pub(super) async fn blank(scan: &mut Scan<impl Source>, start: u64) {
 }
 
 /// The boxes in a range, up to the first that is malformed. The last one may be truncated.
-async fn children(scan: &mut Scan<impl Source>, mut range: Range<u64>) -> Vec<Atom> {
+pub(super) async fn children(scan: &mut Scan<impl Source>, mut range: Range<u64>) -> Vec<Atom> {
     let mut atoms = Vec::new();
     while range.start + 8 <= range.end
         && let Some(atom) = parse(&scan.read(range.start, 16).await, &range)
@@ -103,7 +105,7 @@ fn parse(header: &[u8], range: &Range<u64>) -> Option<Atom> {
     (body.start <= body.end).then_some(Atom { kind, start: range.start, body })
 }
 
-fn body_of(atoms: &[Atom], kind: &[u8; 4]) -> Option<Range<u64>> {
+pub(super) fn body_of(atoms: &[Atom], kind: &[u8; 4]) -> Option<Range<u64>> {
     atoms.iter().find(|atom| atom.kind == *kind).map(|atom| atom.body.clone())
 }
 

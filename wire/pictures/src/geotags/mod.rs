@@ -9,6 +9,7 @@
 mod avchd;
 mod boxes;
 mod exif;
+mod fragments;
 mod matroska;
 mod patch;
 mod png;
@@ -58,8 +59,8 @@ pub async fn find(source: impl Source, size: u64) -> io::Result<Vec<Patch>> {
         boxes::blank(&mut scan, 0).await;
     } else if exif::is_header(&start) {
         exif::blank(&mut scan, 0).await;
-    } else if avchd::is_stream(&start) {
-        avchd::blank(&mut scan).await;
+    } else if let Some(stride) = avchd::packet_stride(&start) {
+        avchd::blank(&mut scan, stride).await;
     } else if !is_riff
         && !start.starts_with(png::SIGNATURE)
         && !SEARCHED_FORMATS.iter().any(|signature| start.starts_with(signature))

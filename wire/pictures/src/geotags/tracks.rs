@@ -23,6 +23,39 @@ pub(super) struct SampleTable {
     pub(super) offset_bytes: usize,
 }
 
+/// The kinds of tracks that can hold a route.
+#[derive(Clone, Copy)]
+pub(super) enum Content {
+    Telemetry,
+    Subtitles,
+}
+
+impl Content {
+    /// Reads the body of a track's `stsd` box.
+    pub(super) async fn of(scan: &mut Scan<impl Source>, description: &Range<u64>) -> Option<Content> {
+        let description = scan.read_range(description).await;
+        match description.get(12..16)? {
+            // The telemetry of GoPro, 360° cameras, DJI, Sony and Parrot.
+            b"gpmd" | b"camm" | b"djmd" | b"dbgi" | b"rtmd" | b"mett" => Some(Content::Telemetry),
+            // Apple has such tracks also for the orientation and for Live Photos.
+            b"mebx" if mentions(&description, &[b"location"]) => Some(Content::Telemetry),
+            b"text" | b"tx3g" => Some(Content::Subtitles),
+            _ => None,
+        }
+    }
+
+    /// Overwrites consecutive `samples` with zeros, if they hold positions. Nothing outside of `media` is changed.
+    pub(super) async fn blank(self, scan: &mut Scan<impl Source>, samples: Range<u64>, media: &Range<u64>) {
+        if !media.contains(&samples.start) {
+            return;
+        }
+        let samples = samples.start..samples.end.min(media.end);
+        if matches!(self, Content::Telemetry) || mentions(&scan.read_range(&samples).await, &SUBTITLE_MARKS) {
+            scan.fill(samples, 0);
+        }
+    }
+}
+
 /// Overwrites the samples of a track with zeros, if they hold positions. The video begins at the offset `base`, and
 /// nothing outside of `media` is changed.
 pub(super) async fn blank(
@@ -31,16 +64,7 @@ pub(super) async fn blank(
     base: u64,
     media: &Range<u64>,
 ) -> Option<()> {
-    let description = scan.read_range(&table.description).await;
-    let is_subtitle = match description.get(12..16)? {
-        // The telemetry of GoPro, 360° cameras, DJI, Sony and Parrot.
-        b"gpmd" | b"camm" | b"djmd" | b"dbgi" | b"rtmd" | b"mett" => false,
-        // Apple has such tracks also for the orientation and for Live Photos.
-        b"mebx" if mentions(&description, &[b"location"]) => false,
-        b"text" | b"tx3g" => true,
-        _ => return None,
-    };
-
+    let content = Content::of(scan, &table.description).await?;
     let sizes = read_table(scan, &table.sizes).await;
     let runs = read_table(scan, &table.runs).await;
     let offsets = read_table(scan, &table.offsets).await;
@@ -54,14 +78,11 @@ pub(super) async fn blank(
         }
         let bytes = if common_size == 0 { sizes.by_ref().take(samples as usize).sum() } else { samples * common_size };
         let start = base.checked_add(big_endian(offset, 0, table.offset_bytes)?)?;
-        let chunk = start..start.checked_add(bytes)?.min(media.end);
-        if media.contains(&start) && (!is_subtitle || mentions(&scan.read_range(&chunk).await, &SUBTITLE_MARKS)) {
-            scan.fill(chunk, 0);
-        }
+        content.blank(scan, start..start.checked_add(bytes)?, media).await;
     }
     Some(())
 }
 
-async fn read_table(scan: &mut Scan<impl Source>, table: &Range<u64>) -> Vec<u8> {
+pub(super) async fn read_table(scan: &mut Scan<impl Source>, table: &Range<u64>) -> Vec<u8> {
     scan.read(table.start, (table.end - table.start).min(TABLE_BYTES_MAX) as usize).await
 }
