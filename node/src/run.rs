@@ -223,8 +223,8 @@ impl RunError {
     /// Whether only other settings, another join code or a newer release let the node start.
     pub fn is_configuration(&self) -> bool {
         use BootstrapError::{
-            BootstrapOff, Code, CodeOfAnother, HalfJoined, NoCode, OtherCluster, Refused, WeakPassphrase,
-            WouldBootstrap,
+            BootstrapOff, Code, CodeOfAnother, HalfJoined, NoCode, OtherCluster, Refused, StartedElsewhere,
+            WeakPassphrase, WouldBootstrap,
         };
         match self {
             RunError::Bootstrap(Refused(refusal)) => {
@@ -239,6 +239,7 @@ impl RunError {
                     | BootstrapOff { .. }
                     | OtherCluster { .. }
                     | HalfJoined { .. }
+                    | StartedElsewhere { .. }
                     | WeakPassphrase { .. }
             ),
             RunError::Consensus(

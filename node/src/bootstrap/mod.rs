@@ -39,8 +39,9 @@ use wire::replication::join::{JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 use crate::backup::passphrase::file::PassphraseFile;
 use crate::backup::weak_passphrase;
 use crate::config::error::ConfigError;
-use crate::config::resolved::{CodeSource, Config};
+use crate::config::resolved::{CodeSource, Config, DATA_DIR_DEFAULT};
 use crate::os::mounts::{self, MissingMount};
+use crate::os::terminal::shell_word;
 use crate::web_identity;
 use peers::{Retry, is_own_address, may_be_outdated};
 
@@ -91,6 +92,16 @@ pub enum BootstrapError {
     BootstrapOff {
         /// The data directory.
         directory: PathBuf,
+    },
+    /// The default directory holds no member, and that of another working directory does.
+    #[error(
+        "no cluster was created, because a server with this address has its data in another working directory: start it with \
+         --data-dir {}. If you do want a second cluster here, run `{NODE} init` first",
+        shell_word(&.found.display().to_string())
+    )]
+    StartedElsewhere {
+        /// The data directory of that server.
+        found: PathBuf,
     },
     /// A new cluster would get a backup passphrase that is easy to guess.
     #[error("no cluster was created, because of {}: {}", .file.display(), weak_passphrase::REFUSAL)]
@@ -339,6 +350,12 @@ pub async fn bootstrap_or_join(
         if !config.bootstrap {
             return Err(BootstrapError::BootstrapOff { directory: data.path().to_owned() });
         }
+        if config.first_run
+            && config.data_dir == Path::new(DATA_DIR_DEFAULT)
+            && let Some(found) = second_cluster::started_elsewhere(&address_of_first(config, listen))
+        {
+            return Err(BootstrapError::StartedElsewhere { found });
+        }
         return bootstrap(config, data, listen).inspect(|identity| report(bootstrapped(identity, data)));
     }
     if let (Some(secret_file), None) = (&config.cluster_secret_file, &config.join_code) {
@@ -404,9 +421,14 @@ pub fn bootstrap(config: &Config, data: &DataDir, listen: SocketAddr) -> Result<
     {
         return Err(BootstrapError::WeakPassphrase { file });
     }
-    let address = config.advertise.clone().unwrap_or_else(|| own_address(listen));
+    let address = address_of_first(config, listen);
     let advertise = config.advertise.clone();
     Ok(data.bootstrap(Names { node: &config.name, cluster: &config.cluster_name, address, advertise })?)
+}
+
+/// The address of the first server of a new cluster.
+fn address_of_first(config: &Config, listen: SocketAddr) -> String {
+    config.advertise.clone().unwrap_or_else(|| own_address(listen))
 }
 
 /// A node that wants to join a cluster.

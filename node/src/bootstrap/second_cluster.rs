@@ -15,7 +15,9 @@ use node_consensus::cluster::export;
 use node_consensus::cluster::identity::{ADMIN_SOCKET, Identity};
 use node_consensus::raft::Consensus;
 use node_consensus::trust::chains::Chains;
+use node_storage::query::StateReader;
 
+use crate::config::resolved::DATA_DIR_DEFAULT;
 use crate::os::service;
 use crate::os::terminal::shell_word;
 
@@ -82,12 +84,26 @@ pub async fn detect(
         }
 
         let other = dialled.cluster_id.clone();
-        let found =
-            tokio::task::spawn_blocking(move || search(likely_places(), &dialled.cluster_id)).await.ok().flatten();
+        let found = tokio::task::spawn_blocking(move || search(|_, found| found.cluster_id == dialled.cluster_id))
+            .await
+            .ok()
+            .flatten();
         let directory = std::path::absolute(data).unwrap_or_else(|_| data.to_owned());
         return SecondCluster { other, directory, found };
     }
     std::future::pending().await
+}
+
+/// Finds a stopped server with accounts that has run at this `address` from another working directory. Nobody dials a
+/// single server, so this has to be asked before a cluster is created.
+pub(super) fn started_elsewhere(address: &str) -> Option<PathBuf> {
+    let has_accounts = |directory: &Path| {
+        StateReader::open(&directory.join("state.db")).is_ok_and(|state| state.has_accounts().unwrap_or(true))
+    };
+    // A directory that an operator has renamed is meant to be out of the way.
+    search(|directory, found| {
+        directory.ends_with(DATA_DIR_DEFAULT) && found.address == address && has_accounts(directory)
+    })
 }
 
 /// The directories in which an operator has probably started the server before, or below them.
@@ -99,13 +115,13 @@ fn likely_places() -> Vec<PathBuf> {
     [working, above, of_program, env::home_dir(), Some(service::DATA_DIR.into())].into_iter().flatten().collect()
 }
 
-/// Searches breadth first for the data directory of a member of a cluster.
-fn search(places: Vec<PathBuf>, cluster_id: &str) -> Option<PathBuf> {
-    let mut pending = VecDeque::from(places);
+/// Searches breadth first for the data directory of a member that is stopped.
+fn search(is_wanted: impl Fn(&Path, &Identity) -> bool) -> Option<PathBuf> {
+    let mut pending = VecDeque::from(likely_places());
     for _ in 0..SEARCHED_MAX {
         let directory = pending.pop_front()?;
         match export::identity(&directory) {
-            Ok(found) if found.cluster_id == cluster_id && found.removed_by.is_none() && !is_in_use(&directory) => {
+            Ok(found) if found.removed_by.is_none() && !is_in_use(&directory) && is_wanted(&directory, &found) => {
                 return Some(directory);
             }
             Ok(_) => continue,

@@ -445,10 +445,13 @@ fn cluster_id(value: String) -> Result<String, ConfigError> {
     }
 }
 
+/// The default data directory of a program that is not packaged, relative to the working directory.
+pub const DATA_DIR_DEFAULT: &str = "samira-data";
+
 /// The given data directory. The default is that of the system service for the packaged program, and otherwise
 /// `samira-data` in the current directory.
 pub fn data_dir(given: Option<PathBuf>) -> PathBuf {
-    given.unwrap_or_else(|| if program::is_packaged() { service::DATA_DIR } else { "samira-data" }.into())
+    given.unwrap_or_else(|| if program::is_packaged() { service::DATA_DIR } else { DATA_DIR_DEFAULT }.into())
 }
 
 /// Whether an address is link-local, so that it is valid on one network link only.

@@ -21,7 +21,6 @@ use node_base::limits::{ADMIN_TIMEOUT, GONE_AFTER};
 use node_base::program::NODE;
 use node_base::task;
 use node_consensus::cluster::identity::{ADMIN_SOCKET, LOCK, remove_if_exists};
-use node_consensus::cluster::passphrase;
 use node_consensus::files::census::Census;
 use node_consensus::quic::release::OtherRelease;
 use node_consensus::raft::election::leader::Quorum;
@@ -35,6 +34,7 @@ use tokio::sync::Semaphore;
 use tower::BoxError;
 use wire::replication::entry::Member;
 
+use crate::backup::passphrase::file::PassphraseFile;
 use crate::backup::schedule::BackupStatus;
 use crate::cluster_records::{RecordId, UnreadableRecord};
 use crate::config::listed::Setting;
@@ -717,7 +717,7 @@ pub fn data_disk(directory: &Path) -> DataDisk {
 /// The file with the passphrase for backups: the one that the running node uses, or else that in the data directory.
 pub fn passphrase_file(directory: &Path) -> Option<PathBuf> {
     let configured = ask_within(ADMIN_IDLE_TIMEOUT, directory, &Request::PassphraseFile).ok().flatten();
-    configured.or_else(|| passphrase::file(directory))
+    configured.or_else(|| PassphraseFile::new(None, directory).in_use())
 }
 
 /// Process that has locked a data directory, from the system's list of locks. To try the lock could keep a

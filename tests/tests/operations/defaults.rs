@@ -157,3 +157,37 @@ fn the_first_server_stops_when_it_starts_without_its_data() {
     first.start(None);
     cluster.finish();
 }
+
+#[test]
+fn a_single_server_creates_no_second_cluster_in_another_working_directory() {
+    let mut cluster = Cluster::empty();
+    let mut only = cluster.new_node("n1");
+    as_real_site(&mut only);
+    only.dir = cluster.profile("first").join("samira-data");
+    let elsewhere = cluster.profile("elsewhere");
+    let only = cluster.start_node(only, None);
+    assert_eq!(sign_up(only, "ann", ""), None);
+    only.stop();
+
+    fs::create_dir(&elsewhere).unwrap();
+    let mut command = bare_command();
+    command.args(["--listen", &only.address().to_string()]).env(FIRST_RUN, "true").current_dir(elsewhere);
+    let output = run_to_end(&mut command);
+    let log = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(2), "{log}");
+    assert!(log.contains(&format!("--data-dir {}", only.dir.display())), "{log}");
+}
+
+#[test]
+fn a_stopped_server_that_has_lost_its_passphrase_makes_no_readable_backup() {
+    let cluster = Cluster::start_prepared(1, as_real_site);
+    let first = &cluster.nodes[0];
+    passphrase_of(first);
+    first.stop();
+    fs::remove_file(first.dir.join("recovery-passphrase")).unwrap();
+
+    let file = cluster.profile("manual.backup");
+    let output = first.cli(&["backup", file.to_str().unwrap()]);
+    assert!(String::from_utf8_lossy(&output.stderr).contains("recovery-passphrase"), "{output:?}");
+    assert!(!file.exists());
+}
