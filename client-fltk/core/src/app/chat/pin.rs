@@ -69,6 +69,7 @@ impl NewestPin {
             | Revision::Deleted(_)
             | Revision::Reacted(_)
             | Revision::ReadAt(_)
+            | Revision::Replaced(_)
             | Revision::Pulled { .. } => false,
         }
     }

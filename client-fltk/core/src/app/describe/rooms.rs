@@ -19,12 +19,16 @@ pub fn may_add(room: &Room) -> bool {
 /// this device does not know.
 pub fn may_delete(model: &Model, conversation: u64, message: &Message) -> bool {
     let is_own = message.sender == model.me();
-    let open_alarm = model.alarm(conversation).filter(|alarm| alarm.is_open());
     match model.room(conversation) {
         None => is_own,
-        Some(_) if open_alarm.is_some_and(|alarm| [alarm.number, alarm.first].contains(&message.number)) => false,
+        Some(_) if is_open_alarm(model, conversation, message) => false,
         Some(_) => joined(model, conversation).is_some_and(|room| is_own || room.role >= Role::Moderator),
     }
+}
+
+fn is_open_alarm(model: &Model, conversation: u64, message: &Message) -> bool {
+    let open_alarm = model.alarm(conversation).filter(|alarm| alarm.is_open());
+    open_alarm.is_some_and(|alarm| [alarm.number, alarm.first].contains(&message.number))
 }
 
 /// Whether the user may write in a conversation.
@@ -34,7 +38,10 @@ pub fn may_write(model: &Model, conversation: u64) -> bool {
 
 /// Whether the user may edit a message.
 pub fn may_edit(model: &Model, conversation: u64, message: &Message) -> bool {
-    message.sender == model.me() && !message.is_cut() && may_write(model, conversation)
+    message.sender == model.me()
+        && !message.is_cut()
+        && may_write(model, conversation)
+        && !is_open_alarm(model, conversation, message)
 }
 
 /// Size and topic of a room: `12 members · Sensors and boards`.

@@ -40,6 +40,7 @@ struct Shown {
     number: u64,
     /// The user's read position when the notification was raised.
     read_before: u64,
+    has_sound: bool,
 }
 
 /// A message that raises a notification, unless the user's settings or focus suppress it.
@@ -102,8 +103,11 @@ impl Notifier {
                 && !is_alarm(cx.model, conversation, due.number)
                 && notifications::level(cx.model, conversation, cx.now_ms).admits(due.is_mention)
             {
-                self.shown.insert(conversation, Shown { number: due.number, read_before: found.read(cx.model.me()) });
-                out.push(Cmd::Notify(notification(found, due, deltas, cx)));
+                let notification = notification(found, due, deltas, cx);
+                let read_before = found.read(cx.model.me());
+                let shown = Shown { number: due.number, read_before, has_sound: notification.has_sound };
+                self.shown.insert(conversation, shown);
+                out.push(Cmd::Notify(notification));
             }
         }
     }
@@ -170,9 +174,13 @@ impl Notifier {
 
     /// Withdraws the notifications of the conversation `in_view`, and of those that were read on any device.
     pub(super) fn poll(&mut self, in_view: Option<u64>, cx: Context<'_>, out: &mut Output) {
-        // A message arrives just before the change that makes it an alarm.
         let is_over = |&id: &u64, shown: &mut Shown| {
-            Some(id) == in_view || shown.is_read(id, cx.model) || is_alarm(cx.model, id, shown.number)
+            Some(id) == in_view
+                || shown.is_read(id, cx.model)
+                // A message arrives just before the change that makes it an alarm.
+                || is_alarm(cx.model, id, shown.number)
+                // The desktop shows a notification after a delay, so its sound may be still to come.
+                || (shown.has_sound && cx.model.has_silent_alarm())
         };
         for (conversation, _) in self.shown.extract_if(.., is_over) {
             out.push(Cmd::Withdraw(conversation));

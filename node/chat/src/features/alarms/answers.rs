@@ -148,6 +148,8 @@ impl AnswerAlarm {
             let end = AlarmEnd { time_ms: at.time_ms, by: at.user, is_answer: true };
             let was_shown = |open: &Alarm| own.floor < open.number && open.number <= alarm.number;
             incident::end(state, at, self.room, end, was_shown)?;
+            let subject = Subject { room: self.room, value: alarm.is_drill.into(), ..Subject::default() };
+            audit::record(state, at, AdminAct::EndAlarm, subject)?;
         }
         Ok(())
     }

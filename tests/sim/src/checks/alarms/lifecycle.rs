@@ -145,6 +145,7 @@ impl Scope<'_> {
             && own.role.is_member()
             && own.floor < alarm.number
             && self.requests().any(covers)
+            && self.is_audited(AdminAct::EndAlarm, user)
     }
 
     /// Whether `user` is in charge, and asks to end the newest alert. Nobody may end one that they have not seen.

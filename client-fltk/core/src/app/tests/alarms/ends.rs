@@ -40,6 +40,11 @@ fn message_of_an_open_alarm_is_not_offered_for_deletion() {
     let mut window = raised(Role::Moderator, alarm());
     let message = Message { number: NUMBER, sender: BO, ..Message::default() };
     assert!(!crate::app::describe::rooms::may_delete(&window.app.model, CHAT, &message));
+    assert!(!crate::app::describe::rooms::may_edit(
+        &window.app.model,
+        CHAT,
+        &Message { sender: ME, ..message.clone() }
+    ));
     window.receive([changed(ended())]);
     assert!(crate::app::describe::rooms::may_delete(&window.app.model, CHAT, &message));
 }

@@ -193,6 +193,15 @@ fn silent_alarm_silences_all_messages() {
 }
 
 #[test]
+fn silent_alarm_withdraws_a_notification_whose_sound_may_be_still_to_come() {
+    let mut window = alarm_room(Role::Member);
+    window.input(Msg::Focus(false)).receive([streamed(NUMBER - 1, BO)]);
+    assert!(window.cmds.iter().any(|cmd| matches!(cmd, Cmd::Notify(shown) if shown.has_sound)));
+    window.receive([changed(OwnedAlarm { silent: true, ..alarm() })]);
+    assert!(window.cmds.iter().any(|cmd| matches!(cmd, Cmd::Withdraw(CHAT))));
+}
+
+#[test]
 fn muted_first_answer_room_shows_its_alarm_only_while_it_is_open() {
     let mut window = alarm_room(Role::Member);
     window.receive([

@@ -84,6 +84,11 @@ fn raising_marking_and_ending_are_audited() {
     assert_eq!(f.last_audited(), (AdminAct::AnswerFor, HEAD, BEN));
     f.accept(ANN, end(number));
     assert_eq!(f.last_audited(), (AdminAct::EndAlarm, ANN, 0));
+
+    let mut f = alarm_room(PRIVATE, FirstAnswer);
+    let number = f.raise(ANN);
+    f.accept(BEN, answer(number, OnIt));
+    assert_eq!(f.last_audited(), (AdminAct::EndAlarm, BEN, 0));
 }
 
 #[test]
