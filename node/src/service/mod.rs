@@ -322,10 +322,13 @@ impl Cluster for RealCluster {
     }
 
     async fn health(&self, examine: bool) -> Health {
-        let Consensus { leadership, space, alerts, forks, date, .. } = &*self.consensus;
+        let Consensus { leadership, space, alerts, forks, date, files, .. } = &*self.consensus;
         let own_report = alerts.own_report(examine);
-        let (others, mut reports) =
-            tokio::join!(alerts.of_others(leadership), alerts::reports_of_others(leadership, examine));
+        let (others, mut reports, lost_files) = tokio::join!(
+            alerts.of_others(leadership),
+            alerts::reports_of_others(leadership, examine),
+            files.loss_alert()
+        );
         reports.extend(own_report.map(|report| (leadership.node(), report)));
         let no_backups = alerts::no_backups_warning(leadership, &reports).filter(|_| !self.consensus.is_trial());
         let members = self.members(reports);
@@ -347,6 +350,7 @@ impl Cluster for RealCluster {
             .chain(jump.as_ref().map(Jump::warning))
             .chain(alerts.own())
             .chain(others)
+            .chain(lost_files)
             .chain(no_backups)
             .chain(quorum.warning().filter(|_| quorum.reached == quorum.voters))
             .chain(leadership.slow_disks())

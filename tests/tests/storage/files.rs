@@ -9,7 +9,7 @@ use harness::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
 use harness::faults::disk::{SmallDisk, on_small_disks};
 use harness::files::{Upload, fetch, get, put};
 use harness::v2_client::Client;
-use harness::{wait_for, wait_until};
+use harness::{administrator, wait_for, wait_until};
 use sha2::{Digest as _, Sha256};
 use wire::codec::Codec;
 use wire::v2::request::Delete;
@@ -241,6 +241,7 @@ fn missing_file_is_reported_and_can_be_imported() {
     cluster.wait_voters(2);
     let [old, new] = &cluster.nodes[..] else { unreachable!() };
     wait_until("a warning", || new.warnings().contains("no reachable server has 1 file"));
+    administrator::wait_for_problem(&mut administrator::log_in(old), "No server has 1 file");
     run(old, &["files", "import", away.to_str().unwrap()]);
     run(old, &["members", "remove", &old.name, "--wait", "--yes"]);
     assert!(copy(new, file).is_some());

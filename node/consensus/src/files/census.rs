@@ -194,6 +194,22 @@ impl Files {
         Some(Inventory { upto, missing })
     }
 
+    /// An alert for administrators, if no member has some of the files.
+    pub async fn loss_alert(self: &Arc<Self>) -> Option<String> {
+        // Such files are missing here too. This spares a healthy cluster the census.
+        if self.lock().missing.is_empty() {
+            return None;
+        }
+        let census = self.census(None).await.filter(|census| census.members_unknown == 0)?;
+        (census.files_unavailable > 0).then(|| {
+            format!(
+                "No server has {} of the attachments. Copy from a backup with `{NODE} files import`; `{NODE} files forget` \
+                 gives up",
+                counted(census.files_unavailable)
+            )
+        })
+    }
+
     /// Counts the copies of all files. With `leaving`, the count is for the cluster without that member, and files that
     /// the member is known to lack are not reported as at risk. Returns `None` if this node's state cannot be read in
     /// time.
