@@ -7,6 +7,8 @@ events are committed together with the new snapshot, so each is reported once.
 
 from __future__ import annotations
 
+import math
+import time
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -24,6 +26,9 @@ from ._state import Batch, Event, Kind, Store
 _WHOLE = 0
 # Above this size, joining and leaving do not appear in a sync.
 _SMALL_ROOM_MEMBERS_MAX = 50
+
+# The size of a large room stays the same if one person joins and another leaves. Only its whole list shows that.
+_FULL_COMPARISON_INTERVAL_S = 600
 # The first snapshot of a conversation has the reactions of this many of its newest messages. All of them could take
 # thousands of requests.
 _BASELINE_MESSAGES = 100
@@ -71,13 +76,19 @@ class MembershipWatcher(Watcher):
     """The snapshot of a room is the list of its members' ids."""
 
     kind = Kind.MEMBERSHIP
+    _compared_at = -math.inf
 
     def find(self, changes: Json, batch: Batch, *, check_large_rooms: bool) -> list[Event]:
         """Returns the events that a reply to `sync` implies, and adds the new snapshots to `batch`."""
         rooms = {message["conversation"] for message in changes.get("messages", []) if "notice" in message}
         summaries = [summary for summary in changes.get("conversations", []) if "role" in summary]
-        if check_large_rooms:
-            summaries += self._large_rooms()
+        if check_large_rooms and time.monotonic() >= self._compared_at + _FULL_COMPARISON_INTERVAL_S:
+            self._compared_at = time.monotonic()
+            rooms.update(self._large_rooms())
+        elif check_large_rooms:
+            summaries += [
+                find_conversation(self._backend, room, NEVER) or {"conversation": room} for room in self._large_rooms()
+            ]
         for summary in summaries:
             if summary.get("room", {}).get("size", 0) != len(self._known(summary["conversation"])):
                 rooms.add(summary["conversation"])
@@ -87,10 +98,10 @@ class MembershipWatcher(Watcher):
         if "room" in summary:
             batch.set_snapshot(self.kind, summary["conversation"], _WHOLE, self._members(summary["conversation"]))
 
-    def _large_rooms(self) -> Iterator[Json]:
+    def _large_rooms(self) -> Iterator[int]:
         for room in self._store.conversations_with_snapshots(self.kind):
             if len(self._known(room)) >= _SMALL_ROOM_MEMBERS_MAX:
-                yield find_conversation(self._backend, room, NEVER) or {"conversation": room}
+                yield room
 
     def _compare(self, room: int, batch: Batch) -> list[Event]:
         known = set(self._known(room))

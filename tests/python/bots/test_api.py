@@ -303,6 +303,18 @@ class Events(LabTest):
         self.expect(("lab", crowd[0], True, False))
         self.expect_nothing_else()
 
+    @mock.patch("samira._feed._SYNC_INTERVAL_S", 3)
+    @mock.patch("samira._watchers._FULL_COMPARISON_INTERVAL_S", 0, create=True)
+    def test_a_large_room_reports_members_although_their_number_stays(self):
+        for index in range(53):
+            self.ann.write("bot", username=f"throng{index}")
+        crowd = sorted(person["user"] for person in self.ann.ask("users", pattern="throng", limit=100)["people"])
+        self.ann.set_role(self.lab, MEMBER, *crowd[1:])
+        self.watch()
+        self.ann.set_role(self.lab, MEMBER, crowd[0])
+        self.ann.set_role(self.lab, OUT, crowd[1])
+        self.expect(("lab", crowd[0], True, False), ("lab", crowd[1], False, False))
+
 
 class RoundTrips(LabTest):
     def setUp(self):
