@@ -409,6 +409,8 @@ impl Effects {
             | Change::PasswordEntered { .. }
             | Change::MembershipEnded { .. }
             | Change::DeviceForgotten { .. }
+            | Change::TokensLapsed { .. }
+            | Change::LapsedDevicesRevoked { .. }
             | Change::TokenSet { .. }
             | Change::TokenDropped { .. }
             | Change::AddressBound { .. }

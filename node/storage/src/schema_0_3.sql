@@ -59,3 +59,13 @@ CREATE TABLE erased_names (
 
 -- Erasing an account's names reads these notices, and must not walk through all messages of its rooms.
 CREATE INDEX notices_with_text ON messages (conversation, number) WHERE deleted = 0 AND sender = 0 AND text <> '';
+
+-- The former rows of `device_tokens` of devices that were logged out, but not deliberately. They go back there if the account is
+-- logged out everywhere, so that such a device is recognised, and erases its history.
+CREATE TABLE lapsed_tokens (
+    device  INTEGER NOT NULL REFERENCES devices (id),
+    hash    BLOB    NOT NULL,
+    role    INTEGER NOT NULL,
+    rank    INTEGER NOT NULL,
+    PRIMARY KEY (device, hash)
+) WITHOUT ROWID;

@@ -216,6 +216,9 @@ pub(crate) fn log_out_all<S: State>(state: &mut S, at: Context) -> RuleResult<S>
     for user in state.logged_in_users()? {
         log_out_everywhere(state, at, user, Revocation::Operator)?;
     }
+    if at.has_0_3_rules() {
+        state.write(&Change::LapsedDevicesRevoked { user: None })?;
+    }
     audit::record(state, at, AdminAct::LogOutAll, Subject::default())?;
     Ok(Outcome::Done)
 }
@@ -229,6 +232,9 @@ pub(crate) fn log_out_everywhere<S: State>(
 ) -> Result<(), S::Error> {
     for device in state.live_devices(user)? {
         devices::log_out(state, at, user, device, why)?;
+    }
+    if at.has_0_3_rules() && why.is_deliberate() {
+        state.write(&Change::LapsedDevicesRevoked { user: Some(user) })?;
     }
     addresses::free_all(state, user)
 }

@@ -359,6 +359,9 @@ pub(crate) fn log_out<S: State>(
     id: u64,
     why: Revocation,
 ) -> Result<(), S::Error> {
+    if at.has_0_3_rules() && !why.is_deliberate() {
+        state.write(&Change::TokensLapsed { device: id })?;
+    }
     state.write(&Change::DeviceRevoked { id, user, time_ms: at.time_ms, why })?;
     for id in state.long_revoked_devices(user, REVOKED_DEVICES_KEPT, DEVICES_FORGOTTEN_AT_ONCE)? {
         state.write(&Change::DeviceForgotten { id, user })?;

@@ -792,4 +792,14 @@ pub enum Change<'a> {
         /// The JPEG bytes of the picture.
         jpeg: &'a [u8],
     },
+    /// The tokens of a device are set aside, before a logout that is not [deliberate](Revocation::is_deliberate).
+    TokensLapsed {
+        /// Id of the device.
+        device: u64,
+    },
+    /// Devices whose tokens have lapsed count as logged out deliberately.
+    LapsedDevicesRevoked {
+        /// Id of their user; `None` for all users.
+        user: Option<u64>,
+    },
 }

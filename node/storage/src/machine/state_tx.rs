@@ -784,6 +784,8 @@ impl Rows for Tx<'_> {
             Change::DeviceSeen { id, name, time_ms } => self.touch_device(id, name, time_ms)?,
             Change::PasswordEntered { device, time_ms } => self.set_password_time(device, time_ms)?,
             Change::DeviceRevoked { id, time_ms, why, .. } => self.revoke_device(id, time_ms, why)?,
+            Change::TokensLapsed { device } => self.set_tokens_aside(device)?,
+            Change::LapsedDevicesRevoked { user } => self.revoke_lapsed_devices(user)?,
             Change::DeviceForgotten { id, .. } => self.forget_device(id)?,
             Change::TokenSet { device, hash, role, rank } => device_rows::set_token(db, device, hash, role, rank)?,
             Change::TokenDropped { hash } => db.write("DELETE FROM device_tokens WHERE hash = ?1", [hash])?,

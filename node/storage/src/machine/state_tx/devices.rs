@@ -61,7 +61,21 @@ impl Tx<'_> {
         Ok(())
     }
 
+    pub(super) fn set_tokens_aside(&self, device: u64) -> rusqlite::Result<()> {
+        let copy = "INSERT INTO lapsed_tokens SELECT device, hash, role, rank FROM device_tokens WHERE device = ?1";
+        self.connection.write(copy, [sql(device)])
+    }
+
+    pub(super) fn revoke_lapsed_devices(&self, user: Option<u64>) -> rusqlite::Result<()> {
+        let users = user.map_or([0, i64::MAX], |user| [sql(user); 2]);
+        let of_users = "device IN (SELECT id FROM devices WHERE user BETWEEN ?1 AND ?2 AND revoked_ms IS NOT NULL)";
+        let restore = "INSERT OR IGNORE INTO device_tokens SELECT hash, device, role, rank FROM lapsed_tokens";
+        self.connection.write(&format!("{restore} WHERE {of_users} ORDER BY device, hash"), users)?;
+        self.connection.write(&format!("DELETE FROM lapsed_tokens WHERE {of_users}"), users)
+    }
+
     pub(super) fn forget_device(&mut self, id: u64) -> rusqlite::Result<()> {
+        self.connection.write("DELETE FROM lapsed_tokens WHERE device = ?1", [sql(id)])?;
         self.connection.write("DELETE FROM device_tokens WHERE device = ?1", [sql(id)])?;
         self.connection.write("DELETE FROM boards WHERE device = ?1", [sql(id)])?;
         self.connection.write("DELETE FROM devices WHERE id = ?1", [sql(id)])?;

@@ -1,5 +1,6 @@
 //! Tests of devices: idempotent writes, token rotation and logout.
 
+use chat_state::features::Administer;
 use chat_state::features::devices::{PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
@@ -12,6 +13,7 @@ use wire::replication::op::{Auth, RawOp};
 use super::{ALICE, BOB, Machine, anonymous, command, encode_batch, ops, refused, two_accounts, with_password};
 use crate::machine::state::StateDb;
 use crate::query::StateReader;
+use crate::testing::as_operator;
 
 const PHONE: u64 = u64::MAX - 5;
 
@@ -244,6 +246,23 @@ fn token_reuse_logs_the_device_out() {
         assert_eq!(by(&mut m, PHONE, 2, &to_bob("b")), refused(Refusal::DeviceGone));
         assert_eq!(reader.last_seq(PHONE).unwrap(), 0, "its writer position is deleted");
     }
+}
+
+/// A known token of a logged-out device makes that device erase its history.
+#[test]
+fn device_whose_login_has_lapsed_is_told_of_a_later_deliberate_logout() {
+    let (_directory, mut m, reader) = with_phone();
+    resume(&mut m, 0, 1);
+    resume(&mut m, 1, 2);
+    assert_eq!(resume(&mut m, 0, 3), refused(Refusal::TokenReused));
+    assert_eq!(reader.token_role(PHONE, &hash(1)).unwrap(), None);
+
+    let suspend = |user| as_operator(EncodedOp::new(&Administer::SetSuspended { user, suspended: true }));
+    assert_eq!(m.apply(suspend(BOB)), Outcome::Done);
+    assert_eq!(reader.token_role(PHONE, &hash(1)).unwrap(), None);
+    assert_eq!(m.apply(suspend(ALICE)), Outcome::Done);
+    assert_eq!(reader.token_role(PHONE, &hash(1)).unwrap(), Some(TokenRole::Current));
+    assert_eq!(resume(&mut m, 1, 4), refused(Refusal::DeviceGone));
 }
 
 /// The request was delayed in transit while its sender moved on.

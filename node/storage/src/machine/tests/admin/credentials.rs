@@ -36,7 +36,7 @@ const RESERVATIONS: &str = "directory_reservations.key";
 const SERVER_KEYS: &str = "node_keys.key authorities.certificate cluster_records.value";
 
 /// The other columns that are long enough for a secret.
-const NO_CREDENTIALS: &str = "alarms.alarm alerts.key
+const NO_CREDENTIALS: &str = "alarms.alarm alerts.key lapsed_tokens.hash
     audit.room_name conversations.legacy_id details.counts details.files details.mentions
     devices.name files.sha256 imports.digest invitations.rooms kept_runs.outcomes messages.notice messages.text
     former_names.fold former_names.name former_names.skeleton invitation_uses.digest invitations.label organisation.name
