@@ -174,7 +174,8 @@ fn administer(command: AdminCommand) -> Outcome {
             admin::ask::<Barrier>(&directory, &Request::Barrier)?;
             let imported =
                 import_export::import::run(&args, &directory, &StateReader::open(&directory.join("state.db"))?)?;
-            show_sanitized(node.json, &imported, Imported::text)
+            let code = show_sanitized(node.json, &imported, Imported::text)?;
+            Ok(if imported.files_unreadable > 0 { FAILED } else { code })
         }
         AdminCommand::Backup { file, node, passphrase_file, force, without_files, .. } => {
             back_up(node, &file, passphrase_file, Options { force, without_files, ..Options::default() })

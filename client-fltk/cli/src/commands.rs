@@ -434,7 +434,10 @@ fn send(
         None => client.target(who)?,
     };
     let conversation = client.conversation(who).ok().map(|found| found.id);
-    let mentions = conversation.map(|id| messaging::mentioned(&mut client, id, &text)).unwrap_or_default();
+    let mut mentions = conversation.map(|id| messaging::mentioned(&mut client, id, &text)).unwrap_or_default();
+    if let Some((conversation, number)) = conversation.zip(reply_to) {
+        messaging::drop_echoed_mention_of_everybody(&mut client, conversation, number, &mut mentions);
+    }
     let references = References { reply_to: reply_to.unwrap_or(0), mentions, files, forwarded: false };
     let ticket = client.send(Command::Write(Write::Send { to: to.clone(), text: text.into(), references }))?;
     if queue {

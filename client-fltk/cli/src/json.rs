@@ -62,6 +62,9 @@ pub(crate) fn message(model: &Model, conversation: u64, message: &Message) -> Va
     if model.is_collapsed(conversation, message) {
         value["blocked"] = json!(true);
     }
+    if message.details().imported {
+        value["imported"] = json!(true);
+    }
     if message.is_cut() {
         value["length"] = json!(message.length);
     }

@@ -6,6 +6,8 @@ use clap::{Args, Subcommand, ValueEnum};
 use client_core::app::describe::notifications;
 use client_core::app::{quiet_hours, strings};
 use client_core::command::{Answer, Command, MessageSearch};
+use client_core::format::MENTION_SIGNS;
+use client_core::mentions::{ALL, SYNONYMS_OF_ALL};
 use client_core::model::{LinkState, Message};
 use client_core::{emoji, mentions};
 use serde_json::json;
@@ -248,6 +250,34 @@ pub(crate) fn mentioned(client: &mut Client, conversation: u64, text: &str) -> V
         }
     }
     found.users
+}
+
+/// Takes [`MENTION_ALL`] out of the `mentions` of a reply, unless the message `number` is known not to have such a word. A bot
+/// that repeats somebody's `@here` would otherwise notify the whole room in its own name.
+pub(crate) fn drop_echoed_mention_of_everybody(
+    client: &mut Client,
+    conversation: u64,
+    number: u64,
+    mentions: &mut Vec<u64>,
+) {
+    if !mentions.contains(&MENTION_ALL) {
+        return;
+    }
+    let page = client.ask(Command::History { conversation, before: number.saturating_add(1), limit: 1 });
+    let is_own_choice = matches!(page, Ok(Answer::Messages { messages, .. }) if messages.iter().any(|original| {
+        original.number == number && (original.sender == client.model.me() || !has_word_for_everybody(&original.text))
+    }));
+    if !is_own_choice {
+        mentions.retain(|&user| user != MENTION_ALL);
+        warn("this reply does not notify everybody, because it may only repeat what somebody else has written");
+    }
+}
+
+/// This is wider than the rule for mentions, because a script may change what surrounds the word, such as backticks.
+fn has_word_for_everybody(text: &str) -> bool {
+    let text = text.to_lowercase();
+    let mut after_signs = text.split(MENTION_SIGNS).skip(1);
+    after_signs.any(|rest| [ALL].iter().chain(&SYNONYMS_OF_ALL).any(|word| rest.starts_with(word)))
 }
 
 fn search(mut client: Client, wanted: &Search, out: &mut Output) -> Result<(), CliError> {

@@ -131,6 +131,10 @@ impl Cluster for Remote<'_> {
         account(self.client, name)
     }
 
+    fn deleted_person(&mut self, _: &str) -> Result<Option<Person>, CliError> {
+        Ok(None)
+    }
+
     fn administer(&mut self, act: AdminAct, user: u64) -> Result<(), CliError> {
         self.client.write(Command::administer(act, user)).map(drop)
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use client_core::app::describe::alarms::about;
 use client_core::command::{Answer, Command, Ticket};
-use client_core::model::{Conversation, Delta, Exposure, Link, LinkState, Message, Revision, Room, is_orphaned};
+use client_core::model::{Conversation, Delta, Exposure, Link, LinkState, Message, Model, Revision, Room, is_orphaned};
 use client_core::sanitize::for_line;
 use wire::v2::Code;
 use wire::v2::event::OwnedEdited;
@@ -127,6 +127,11 @@ fn conversation_reaching(client: &Client, who: &str, number: u64) -> Result<u64,
     Ok(id)
 }
 
+/// Whether a message is printed. A bot would take an imported one for a new command.
+fn is_news(model: &Model, message: &Message) -> bool {
+    !message.details().imported || model.people.get(&model.me()).is_none_or(|me| !me.bot)
+}
+
 impl Tail<'_> {
     fn follow(&mut self, client: &mut Client) -> Result<(), CliError> {
         let link = client.model.link.clone();
@@ -224,7 +229,8 @@ impl Tail<'_> {
             {
                 continue;
             }
-            for message in messages.iter().filter(|message| !self.deleted.contains(&(conversation, message.number))) {
+            let undeleted = messages.iter().filter(|message| !self.deleted.contains(&(conversation, message.number)));
+            for message in undeleted.filter(|message| is_news(&client.model, message)) {
                 self.screen.print(self.out, &client.model, conversation, message, self.only.is_none());
             }
             self.shown.insert(conversation, upto);
@@ -323,7 +329,7 @@ impl Tail<'_> {
             let upto = found.readable();
             if upto > *from {
                 let new = found.messages.range(*from + 1..=upto).map(|(_, message)| message);
-                for message in new.filter(|message| !message.deleted) {
+                for message in new.filter(|message| !message.deleted && is_news(&client.model, message)) {
                     self.screen.print(self.out, &client.model, found.id, message, self.only.is_none());
                 }
                 *from = upto;

@@ -141,7 +141,8 @@ class Feed:
         events = []
         for message in received:
             is_old = history_until_ms is not None and message.get("time_ms", 0) <= history_until_ms
-            if not is_old and self._is_wanted(message):
+            # An import adds commands that were answered long ago, in another system.
+            if not is_old and not message.get("imported") and self._is_wanted(message):
                 self._cache.messages.put((message["conversation"], message["number"]), message)
                 events.append(Event(Kind.MESSAGE, message["conversation"], message["id"], message["number"]))
         return events

@@ -121,6 +121,9 @@ fn reset_second_factor<C: Cluster>(cluster: &mut C, name: &str, yes: bool) -> Re
 }
 
 fn delete<C: Cluster>(cluster: &mut C, name: &str, with_messages: bool, yes: bool) -> Result<Output, C::Error> {
+    if with_messages && let Some(person) = cluster.deleted_person(name)? {
+        return erase_deleted(cluster, &Account { person, ..Account::default() }, yes);
+    }
     let account = cluster.account(name)?;
     cluster.confirm(&deletion_warning(&account, with_messages), yes)?;
 
@@ -131,6 +134,17 @@ fn delete<C: Cluster>(cluster: &mut C, name: &str, with_messages: bool, yes: boo
         cluster.administer(AdminAct::DeleteAccount, account.person.user)?;
         Ok(sentence(&account, "is deleted. Its messages stay in the conversations of others"))
     }
+}
+
+fn erase_deleted<C: Cluster>(cluster: &mut C, account: &Account, yes: bool) -> Result<Output, C::Error> {
+    let consequences = format!(
+        "The account {} ({}) is deleted already. This permanently erases its names, and every message that it has sent.",
+        escaped(&account.person.username),
+        escaped(&account.person.nickname)
+    );
+    cluster.confirm(&consequences, yes)?;
+    cluster.administer(AdminAct::EraseAccount, account.person.user)?;
+    Ok(sentence(account, "is deleted. Its messages are being deleted"))
 }
 
 fn deletion_warning(account: &Account, with_messages: bool) -> String {

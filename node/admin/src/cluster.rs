@@ -33,6 +33,9 @@ pub trait Cluster {
     fn accounts(&mut self, pattern: &str) -> Result<Vec<OwnedAccountInfo>, Self::Error>;
     /// Returns the account with the user name `name`, and fails if there is none.
     fn account(&mut self, name: &str) -> Result<OwnedAccountInfo, Self::Error>;
+    /// Returns the person whose account had the user name `name` when it was deleted, unless a live account has that name.
+    /// Only an operator can look for those.
+    fn deleted_person(&mut self, name: &str) -> Result<Option<OwnedPerson>, Self::Error>;
     /// Applies `act`, such as a promotion or a suspension, to the account with the id `user`. For
     /// [`AdminAct::ResumeLogins`], 0 stands for everybody.
     fn administer(&mut self, act: AdminAct, user: u64) -> Result<(), Self::Error>;

@@ -19,6 +19,9 @@ pub struct ImportArgs {
     /// Fetch a Slack export's attachments from files.slack.com, and keep them in this directory for later runs
     #[arg(long, value_name = "DIRECTORY")]
     pub download_to: Option<PathBuf>,
+    /// Add new messages of a private channel to its room, even if that has members whom the channel lacks
+    #[arg(long)]
+    pub allow_other_readers: bool,
     /// Check the file and show what would be imported, changed and omitted
     #[arg(long)]
     pub dry_run: bool,

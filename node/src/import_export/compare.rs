@@ -53,6 +53,7 @@ pub(super) fn subtract_known(data: &Dataset, state: &StateReader, report: &mut I
         deleted_people: BTreeSet::new(),
         conversation_ids: BTreeMap::new(),
         deleted_rooms: BTreeSet::new(),
+        other_readers: BTreeMap::new(),
     };
     comparison.match_people()?;
     comparison.match_conversations()?;
@@ -63,7 +64,7 @@ pub(super) fn subtract_known(data: &Dataset, state: &StateReader, report: &mut I
 }
 
 /// Heading in the report for people who can read a room here, although they are not in its private channel in the export.
-const EXPOSED: &str = "Not in a private channel of the export, but will see its new messages";
+pub(super) const EXPOSED: &str = "Not in a private channel of the export, but will see its new messages";
 
 /// Matches the people and conversations of a dataset with those that exist on the cluster.
 struct Comparison<'a> {
@@ -78,6 +79,8 @@ struct Comparison<'a> {
     conversation_ids: BTreeMap<u64, u64>,
     /// Numbers of the rooms that were deleted on the cluster after an earlier import.
     deleted_rooms: BTreeSet<u64>,
+    /// The places for [`EXPOSED`], by the number of the room. They are reported once the room turns out to get a message.
+    other_readers: BTreeMap<u64, Vec<String>>,
 }
 
 impl Comparison<'_> {
@@ -128,7 +131,7 @@ impl Comparison<'_> {
             self.deleted_rooms.insert(number);
             changes.note("Rooms deleted here, whose new messages are omitted", &exported.name);
         } else if !exported.public && room.public {
-            changes.note(EXPOSED, format_args!("everybody in {}", room.name));
+            self.other_readers.insert(number, vec![format!("everybody in {}", room.name)]);
         } else if exported.public && !room.public {
             changes.note("Rooms made private here, which get no new members", &room.name);
         } else if !exported.public {
@@ -155,7 +158,7 @@ impl Comparison<'_> {
 
         for (user, name) in &members_here {
             if !ids_in_export.contains(user) {
-                self.report.changes.note(EXPOSED, format_args!("{name} in {room_name}"));
+                self.other_readers.entry(number).or_default().push(format!("{name} in {room_name}"));
             }
         }
         Ok(())
@@ -163,7 +166,7 @@ impl Comparison<'_> {
 
     /// Reduces the counts of the report to what this import will really add.
     fn subtract(&mut self) -> Result<(), QueryError> {
-        let Imported { counts, already_imported, kept, .. } = &mut *self.report;
+        let Imported { counts, already_imported, kept, changes, .. } = &mut *self.report;
         counts.people -= already_imported.people;
         counts.rooms -= already_imported.rooms;
         counts.direct_conversations -= already_imported.direct_conversations;
@@ -188,6 +191,9 @@ impl Comparison<'_> {
                 counts.messages -= 1;
             } else {
                 kept.add(&item);
+                for place in self.other_readers.remove(&message.conversation).unwrap_or_default() {
+                    changes.note(EXPOSED, place);
+                }
             }
         }
         Ok(())

@@ -76,6 +76,13 @@ pub enum ImportError {
         /// The reason, with the line or entry. It is sanitized for a terminal.
         reason: String,
     },
+    /// These people, each with a room, would see new messages of a private channel that they are not in.
+    #[error(
+        "nothing was imported, because people who are not in a private channel of the export would see its new messages: {}. \
+         Remove them from those rooms, or add --allow-other-readers",
+        .0.join(", ")
+    )]
+    OtherReaders(Vec<String>),
     /// The node did not answer before anything was written.
     #[error(transparent)]
     Ask(#[from] AskError),
@@ -155,6 +162,9 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
     if args.dry_run {
         return Ok(report);
     }
+    if let Some(readers) = report.changes.places.get(compare::EXPOSED).filter(|_| !args.allow_other_readers) {
+        return Err(ImportError::OtherReaders(terminal::sanitize_fields(readers)));
+    }
     confirm::ask(&terminal::sanitize_fields(&report).preview(), args.yes)?;
 
     if earlier.is_none_or(|earlier| earlier.position < earlier.items) {
@@ -175,23 +185,25 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
         target.send_late(&data).map_err(stopped)?;
     }
     if data.kept().files > 0 {
-        copy_files(directory, attachments, &files_directory).map_err(stopped)?;
+        report.files_unreadable = copy_files(directory, attachments, &files_directory).map_err(stopped)?;
     }
     report.reset_links = target.reset_links(&data, finished).map_err(stopped)?;
     Ok(report)
 }
 
 /// Copies the attached files into the data `directory`, and waits until a majority has them. The files come from
-/// `attachments` for an export of Slack or Mattermost, and otherwise from the directory `from`.
-fn copy_files(directory: &Path, attachments: Option<Attachments>, from: &Path) -> Result<(), ImportError> {
+/// `attachments` for an export of Slack or Mattermost, and otherwise from the directory `from`. Returns the number of files
+/// that could not be read.
+fn copy_files(directory: &Path, attachments: Option<Attachments>, from: &Path) -> Result<u64, ImportError> {
     let is_archive = attachments.is_some();
     let copied = match attachments {
         Some(all) => backup::files::import_from(&admin::data_disk(directory), all),
         None if from.is_dir() => files::import(directory, from, None).map(|_| Vec::new()),
         None => Ok(Vec::new()),
     };
-    for warning in copied.map_err(|error| Interruption::Files(Box::new(error)))? {
-        terminal::print_error(format_args!("{NODE}: warning: {}", terminal::sanitize(&warning)));
+    let unreadable = copied.map_err(|error| Interruption::Files(Box::new(error)))?;
+    for warning in &unreadable {
+        terminal::print_error(format_args!("{NODE}: warning: {}", terminal::sanitize(warning)));
     }
     match files::wait_for_majority(directory)?.files_unavailable {
         0 => {}
@@ -205,7 +217,7 @@ fn copy_files(directory: &Path, attachments: Option<Attachments>, from: &Path) -
             from.display()
         )),
     }
-    Ok(())
+    Ok(unreadable.len() as u64)
 }
 
 fn read(args: &ImportArgs, files_directory: &Path) -> Result<Export, Malformed> {

@@ -7,9 +7,11 @@ use chat_state::admin::ImportProgress;
 use chat_state::alarm::AlarmSettings;
 use chat_state::credential::StoredCredential;
 use chat_state::features::Signup;
+use chat_state::features::import::authors::RoomAuthors;
 use chat_state::features::import::{ITEMS_MAX, Item};
 use chat_state::features::rooms::settings::Settings;
 use chat_state::state::{Lookup, NameKeys};
+use node_storage::query::export::AuthorsLine;
 use node_storage::query::{QueryError, StateReader};
 use wire::limits::{NAME_CHARS_MAX, NAME_RESERVATION_MS, VIEW_LIMIT_DEFAULT};
 use wire::names::{Keys, found_by, search_key};
@@ -164,6 +166,11 @@ impl<'d> Plan<'d> {
                     before.push(Item::Room { conversation, settings });
                     let history_from = room.history_from.unwrap_or(0);
                     after.push(Item::Publish { conversation, settings, history_from, days: room.days });
+                    if room.authors != AuthorsLine::default() {
+                        let AuthorsLine { name, topic, picture, ref earlier_name, earlier_name_by } = room.authors;
+                        let authors = RoomAuthors { conversation, name, topic, picture, earlier_name, earlier_name_by };
+                        after.push(Item::RoomAuthors(authors));
+                    }
                     if let Some(mode) = AlarmMode::from_number(room.alarm_mode) {
                         after.push(Item::Alarms {
                             conversation,

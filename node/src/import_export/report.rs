@@ -217,6 +217,8 @@ pub struct Imported {
     pub already_imported: Counts,
     /// What the messages and accounts of earlier imports gain. `kept` includes these files.
     pub added: Added,
+    /// Files that the preview has counted, and that could not be read afterwards. The import is incomplete unless this is 0.
+    pub files_unreadable: u64,
     /// Whether `--dry-run` was given, so that nothing was written.
     pub dry_run: bool,
     /// Percentage of this file that earlier runs have imported. `None` if this is the first run.

@@ -197,12 +197,10 @@ fn view(reader: &StateReader, user: u64) -> impl PartialEq + std::fmt::Debug + u
         receipts.chain(&mut summary.mentions).for_each(position);
         if let Some(room) = &mut summary.room {
             room.changed = 0;
-            // An export does not say who has chosen these, so no block hides them after an import.
+            // What stands for a hidden name depends on ids, and on the order of changes.
             if has_blocks {
                 room.name.clear();
                 room.search.clear();
-                room.topic.clear();
-                room.picture = 0;
             }
             if let Some(alarm) = &mut room.alarms.latest {
                 position(&mut alarm.number);
@@ -309,6 +307,21 @@ fn roll_calls_and_reports_outlive_their_messages_and_rooms() {
     let [person, message] = &reports[..] else { panic!("{} reports", reports.len()) };
     assert_eq!((&*message.report.text, &*message.room_name, message.is_deleted), ("abuse", "doomed", true));
     assert_eq!(after.picture(1, person.context.picture).unwrap().unwrap(), b"abc");
+}
+
+#[test]
+fn block_still_hides_a_name_and_a_topic_after_an_import() {
+    let (_directory, mut machine, reader) = empty_state();
+    let [bully, victim] = ["bully", "victim"].map(|name| machine.signup(name));
+    machine.write(bully, ops::create(Room { name: "team", ..Room::default() }, &[victim]));
+    machine.write(victim, Block { user: bully, on: true, seq: 0 }.prepare().unwrap());
+    let changed = reader.summary(bully, 1).unwrap().unwrap().room.unwrap().changed;
+    machine.write(bully, ops::configure(1, Room { name: "insult", topic: "insult", changed, ..Room::default() }));
+
+    let (_directory, mut copy, imported) = empty_state();
+    import(&mut copy, &exported(&reader), machine.time_ms());
+    let seen = [victim, bully].map(|user| imported.summary(user, 1).unwrap().unwrap().room.unwrap());
+    assert_eq!(seen.each_ref().map(|room| [&*room.name, &*room.topic]), [["team", ""], ["insult", "insult"]]);
 }
 
 #[test]

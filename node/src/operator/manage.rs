@@ -249,6 +249,10 @@ impl Cluster for Manager {
         self.ask(Action::ShowAccount { account: name.to_owned() })
     }
 
+    fn deleted_person(&mut self, name: &str) -> Result<Option<Person>, CommandError> {
+        self.ask(Action::FindDeletedAccount { account: name.to_owned() })
+    }
+
     fn administer(&mut self, act: AdminAct, user: u64) -> Result<(), CommandError> {
         self.ask(Action::Administer(request::Administer { act: act.number(), user, ..Default::default() }))
     }

@@ -142,6 +142,7 @@ impl Operator<'_> {
             Action::Simulate { encoded } => json(self.simulate(&encoded).await?),
             Action::ListAccounts { pattern, skip } => json(self.accounts(&pattern, skip).await?),
             Action::ShowAccount { account } => json(self.account(&account).await?),
+            Action::FindDeletedAccount { account } => json(self.deleted_person(account).await?),
             Action::AddAccount(new) => json(self.add_account(new).await?),
             Action::Administer(request) => json(self.request(request).await?),
             Action::Rename { user, ref username, ref name } => {

@@ -387,6 +387,8 @@ pub struct Message {
     pub pinned: bool,
     #[prost(uint64, tag = "18")]
     pub replies: u64,
+    #[prost(bool, tag = "19")]
+    pub imported: bool,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -881,6 +883,8 @@ pub struct GetRevisionsRequest {
     pub after: u64,
     #[prost(uint64, tag = "3")]
     pub limit: u64,
+    #[prost(bool, tag = "4")]
+    pub former: bool,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -897,6 +901,12 @@ pub struct Revisions {
     pub stale: bool,
     #[prost(message, repeated, tag = "5")]
     pub messages: ::prost::alloc::vec::Vec<Message>,
+    #[prost(uint64, tag = "6")]
+    pub cleared: u64,
+    #[prost(bool, tag = "7")]
+    pub gone: bool,
+    #[prost(uint64, repeated, tag = "8")]
+    pub edited: ::prost::alloc::vec::Vec<u64>,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1878,8 +1888,7 @@ pub struct Event {
 }
 /// Nested message and enum types in `Event`.
 pub mod event {
-    #[derive(serde::Serialize, serde::Deserialize)]
-    #[derive(Clone, PartialEq, ::prost::Oneof)]
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Oneof)]
     #[prost(skip_debug)]
     pub enum Event {
         #[prost(message, tag = "1")]
@@ -2010,8 +2019,7 @@ pub struct WriteRequest {
 }
 /// Nested message and enum types in `WriteRequest`.
 pub mod write_request {
-    #[derive(serde::Serialize, serde::Deserialize)]
-    #[derive(Clone, PartialEq, ::prost::Oneof)]
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Oneof)]
     #[prost(skip_debug)]
     pub enum Write {
         #[prost(message, tag = "1")]
@@ -2098,8 +2106,7 @@ pub struct WriteReply {
 }
 /// Nested message and enum types in `WriteReply`.
 pub mod write_reply {
-    #[derive(serde::Serialize, serde::Deserialize)]
-    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
     #[prost(skip_debug)]
     pub enum Outcome {
         #[prost(message, tag = "2")]
@@ -2124,8 +2131,9 @@ pub struct Refusal {
     #[prost(uint64, tag = "3")]
     pub retry_ms: u64,
 }
-#[derive(serde::Serialize, serde::Deserialize)]
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[derive(
+    serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
+)]
 #[repr(i32)]
 pub enum Role {
     Unspecified = 0,
@@ -2163,8 +2171,9 @@ impl Role {
         }
     }
 }
-#[derive(serde::Serialize, serde::Deserialize)]
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[derive(
+    serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
+)]
 #[repr(i32)]
 pub enum Act {
     Unspecified = 0,
@@ -2268,8 +2277,9 @@ impl Act {
         }
     }
 }
-#[derive(serde::Serialize, serde::Deserialize)]
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[derive(
+    serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
+)]
 #[repr(i32)]
 pub enum Setting {
     Unspecified = 0,
@@ -2328,8 +2338,9 @@ impl Setting {
         }
     }
 }
-#[derive(serde::Serialize, serde::Deserialize)]
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[derive(
+    serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
+)]
 #[repr(i32)]
 pub enum SignupMode {
     Unspecified = 0,
@@ -2361,8 +2372,9 @@ impl SignupMode {
         }
     }
 }
-#[derive(serde::Serialize, serde::Deserialize)]
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[derive(
+    serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
+)]
 #[repr(i32)]
 pub enum AdminAct {
     Unspecified = 0,
@@ -2535,8 +2547,9 @@ impl AdminAct {
         }
     }
 }
-#[derive(serde::Serialize, serde::Deserialize)]
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[derive(
+    serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
+)]
 #[repr(i32)]
 pub enum AlarmMode {
     Unspecified = 0,
@@ -2565,8 +2578,9 @@ impl AlarmMode {
         }
     }
 }
-#[derive(serde::Serialize, serde::Deserialize)]
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[derive(
+    serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
+)]
 #[repr(i32)]
 pub enum AlarmAnswer {
     Unspecified = 0,
@@ -2607,10 +2621,10 @@ pub mod chat_client {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use,
+        clippy::double_must_use
     )]
-    use tonic::codegen::*;
     use tonic::codegen::http::Uri;
+    use tonic::codegen::*;
     #[derive(Debug, Clone)]
     pub struct ChatClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -2630,22 +2644,16 @@ pub mod chat_client {
             let inner = tonic::client::Grpc::with_origin(inner, origin);
             Self { inner }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> ChatClient<InterceptedService<T, F>>
+        pub fn with_interceptor<F>(inner: T, interceptor: F) -> ChatClient<InterceptedService<T, F>>
         where
             F: tonic::service::Interceptor,
             T::ResponseBody: Default,
             T: tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-                Response = http::Response<
-                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                    http::Request<tonic::body::Body>,
+                    Response = http::Response<<T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody>,
                 >,
-            >,
-            <T as tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+            <T as tonic::codegen::Service<http::Request<tonic::body::Body>>>::Error:
+                Into<StdError> + std::marker::Send + std::marker::Sync,
         {
             ChatClient::new(InterceptedService::new(inner, interceptor))
         }
@@ -2687,11 +2695,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SignUp");
             let mut req = request.into_request();
@@ -2705,11 +2709,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/LogIn");
             let mut req = request.into_request();
@@ -2723,11 +2723,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/LogOut");
             let mut req = request.into_request();
@@ -2741,15 +2737,9 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/GetAccount",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetAccount");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetAccount"));
             self.inner.unary(req, path, codec).await
@@ -2761,18 +2751,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/SetNickname",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetNickname");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "SetNickname"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetNickname"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn set_view_limit(
@@ -2782,18 +2765,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/SetViewLimit",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetViewLimit");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "SetViewLimit"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetViewLimit"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn change_password(
@@ -2803,18 +2779,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/ChangePassword",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ChangePassword");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "ChangePassword"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ChangePassword"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn reauthenticate(
@@ -2824,18 +2793,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/Reauthenticate",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Reauthenticate");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "Reauthenticate"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "Reauthenticate"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn list_devices(
@@ -2845,18 +2807,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/ListDevices",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ListDevices");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "ListDevices"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ListDevices"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn revoke_device(
@@ -2866,18 +2821,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/RevokeDevice",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/RevokeDevice");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "RevokeDevice"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "RevokeDevice"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn delete_account(
@@ -2887,18 +2835,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/DeleteAccount",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/DeleteAccount");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "DeleteAccount"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "DeleteAccount"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn find_people(
@@ -2908,15 +2849,9 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/FindPeople",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/FindPeople");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "FindPeople"));
             self.inner.unary(req, path, codec).await
@@ -2928,11 +2863,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetPeople");
             let mut req = request.into_request();
@@ -2946,18 +2877,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/ListConversations",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ListConversations");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "ListConversations"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ListConversations"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn open_conversation(
@@ -2967,18 +2891,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/OpenConversation",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/OpenConversation");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "OpenConversation"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "OpenConversation"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn next_unread(
@@ -2988,15 +2905,9 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/NextUnread",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/NextUnread");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "NextUnread"));
             self.inner.unary(req, path, codec).await
@@ -3008,15 +2919,9 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/GetHistory",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetHistory");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetHistory"));
             self.inner.unary(req, path, codec).await
@@ -3028,11 +2933,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Send");
             let mut req = request.into_request();
@@ -3046,18 +2947,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/DeleteMessages",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/DeleteMessages");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "DeleteMessages"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "DeleteMessages"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn clear_view(
@@ -3067,11 +2961,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ClearView");
             let mut req = request.into_request();
@@ -3085,11 +2975,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetPinned");
             let mut req = request.into_request();
@@ -3103,18 +2989,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/EditMessage",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/EditMessage");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "EditMessage"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "EditMessage"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn react(
@@ -3124,11 +3003,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/React");
             let mut req = request.into_request();
@@ -3142,11 +3017,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetNotify");
             let mut req = request.into_request();
@@ -3160,18 +3031,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/SearchMessages",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SearchMessages");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "SearchMessages"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SearchMessages"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn set_marks(
@@ -3181,11 +3045,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetMarks");
             let mut req = request.into_request();
@@ -3199,11 +3059,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetTyping");
             let mut req = request.into_request();
@@ -3217,11 +3073,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Upload");
             let mut req = request.into_request();
@@ -3235,11 +3087,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Discard");
             let mut req = request.into_request();
@@ -3253,11 +3101,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Fetch");
             let mut req = request.into_request();
@@ -3271,15 +3115,9 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/CreateRoom",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/CreateRoom");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "CreateRoom"));
             self.inner.unary(req, path, codec).await
@@ -3291,18 +3129,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/ConfigureRoom",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ConfigureRoom");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "ConfigureRoom"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ConfigureRoom"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn set_role(
@@ -3312,11 +3143,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetRole");
             let mut req = request.into_request();
@@ -3330,15 +3157,9 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/AddWebhook",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/AddWebhook");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "AddWebhook"));
             self.inner.unary(req, path, codec).await
@@ -3350,11 +3171,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/FindRooms");
             let mut req = request.into_request();
@@ -3368,18 +3185,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/ListMembers",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ListMembers");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "ListMembers"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ListMembers"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn get_revisions(
@@ -3389,18 +3199,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/GetRevisions",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetRevisions");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "GetRevisions"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetRevisions"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn get_invitation(
@@ -3410,18 +3213,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/GetInvitation",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetInvitation");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "GetInvitation"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetInvitation"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn reset_password(
@@ -3431,18 +3227,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/ResetPassword",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ResetPassword");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "ResetPassword"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ResetPassword"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn block(
@@ -3452,11 +3241,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Block");
             let mut req = request.into_request();
@@ -3470,11 +3255,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Report");
             let mut req = request.into_request();
@@ -3488,11 +3269,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetPolicy");
             let mut req = request.into_request();
@@ -3506,11 +3283,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetPolicy");
             let mut req = request.into_request();
@@ -3524,15 +3297,9 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/Administer",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Administer");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "Administer"));
             self.inner.unary(req, path, codec).await
@@ -3544,11 +3311,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Invite");
             let mut req = request.into_request();
@@ -3562,11 +3325,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetBot");
             let mut req = request.into_request();
@@ -3580,11 +3339,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetBoard");
             let mut req = request.into_request();
@@ -3598,18 +3353,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/ListAccounts",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ListAccounts");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "ListAccounts"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ListAccounts"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn list_invitations(
@@ -3619,18 +3367,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/ListInvitations",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ListInvitations");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "ListInvitations"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ListInvitations"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn list_reports(
@@ -3640,18 +3381,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/ListReports",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ListReports");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "ListReports"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ListReports"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn get_audit_log(
@@ -3661,18 +3395,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/GetAuditLog",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetAuditLog");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "GetAuditLog"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetAuditLog"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn get_health(
@@ -3682,11 +3409,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetHealth");
             let mut req = request.into_request();
@@ -3700,11 +3423,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetPush");
             let mut req = request.into_request();
@@ -3718,11 +3437,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetPush");
             let mut req = request.into_request();
@@ -3736,18 +3451,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/SetQuietHours",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetQuietHours");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "SetQuietHours"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetQuietHours"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn find_mentions(
@@ -3757,18 +3465,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/FindMentions",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/FindMentions");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "FindMentions"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "FindMentions"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn set_alarms(
@@ -3778,11 +3479,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetAlarms");
             let mut req = request.into_request();
@@ -3796,15 +3493,9 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/RaiseAlarm",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/RaiseAlarm");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "RaiseAlarm"));
             self.inner.unary(req, path, codec).await
@@ -3816,18 +3507,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/AnswerAlarm",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/AnswerAlarm");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "AnswerAlarm"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "AnswerAlarm"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn end_alarm(
@@ -3837,11 +3521,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/EndAlarm");
             let mut req = request.into_request();
@@ -3855,18 +3535,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/GetRollCall",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetRollCall");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "GetRollCall"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetRollCall"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn erase_roll_call(
@@ -3876,18 +3549,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/EraseRollCall",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/EraseRollCall");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "EraseRollCall"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "EraseRollCall"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn get_picture(
@@ -3897,15 +3563,9 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/GetPicture",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetPicture");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetPicture"));
             self.inner.unary(req, path, codec).await
@@ -3917,15 +3577,9 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/SetPicture",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetPicture");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetPicture"));
             self.inner.unary(req, path, codec).await
@@ -3937,11 +3591,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetStatus");
             let mut req = request.into_request();
@@ -3955,18 +3605,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/HideConversation",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/HideConversation");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "HideConversation"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "HideConversation"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn forward_message(
@@ -3976,18 +3619,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/ForwardMessage",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ForwardMessage");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "ForwardMessage"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ForwardMessage"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn pin_message(
@@ -3997,15 +3633,9 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/PinMessage",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/PinMessage");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "PinMessage"));
             self.inner.unary(req, path, codec).await
@@ -4017,15 +3647,9 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/MarkUnread",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/MarkUnread");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "MarkUnread"));
             self.inner.unary(req, path, codec).await
@@ -4037,11 +3661,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Rename");
             let mut req = request.into_request();
@@ -4055,18 +3675,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/SetMeetingUrl",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetMeetingUrl");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "SetMeetingUrl"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetMeetingUrl"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn accept_invitation(
@@ -4076,18 +3689,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/samira.v2.Chat/AcceptInvitation",
-            );
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/AcceptInvitation");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("samira.v2.Chat", "AcceptInvitation"));
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "AcceptInvitation"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn sync(
@@ -4097,11 +3703,7 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Sync");
             let mut req = request.into_request();
@@ -4111,18 +3713,11 @@ pub mod chat_client {
         pub async fn events(
             &mut self,
             request: impl tonic::IntoRequest<super::EventsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<tonic::codec::Streaming<super::Event>>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<tonic::codec::Streaming<super::Event>>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Events");
             let mut req = request.into_request();
@@ -4132,18 +3727,11 @@ pub mod chat_client {
         pub async fn write(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::WriteRequest>,
-        ) -> std::result::Result<
-            tonic::Response<tonic::codec::Streaming<super::WriteReply>>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<tonic::codec::Streaming<super::WriteReply>>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Write");
             let mut req = request.into_streaming_request();
@@ -4160,7 +3748,7 @@ pub mod chat_server {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use,
+        clippy::double_must_use
     )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with ChatServer.
@@ -4459,9 +4047,7 @@ pub mod chat_server {
             request: tonic::Request<super::SyncRequest>,
         ) -> std::result::Result<tonic::Response<super::Changes>, tonic::Status>;
         /// Server streaming response type for the Events method.
-        type EventsStream: tonic::codegen::tokio_stream::Stream<
-                Item = std::result::Result<super::Event, tonic::Status>,
-            >
+        type EventsStream: tonic::codegen::tokio_stream::Stream<Item = std::result::Result<super::Event, tonic::Status>>
             + std::marker::Send
             + 'static;
         async fn events(
@@ -4469,9 +4055,7 @@ pub mod chat_server {
             request: tonic::Request<super::EventsRequest>,
         ) -> std::result::Result<tonic::Response<Self::EventsStream>, tonic::Status>;
         /// Server streaming response type for the Write method.
-        type WriteStream: tonic::codegen::tokio_stream::Stream<
-                Item = std::result::Result<super::WriteReply, tonic::Status>,
-            >
+        type WriteStream: tonic::codegen::tokio_stream::Stream<Item = std::result::Result<super::WriteReply, tonic::Status>>
             + std::marker::Send
             + 'static;
         async fn write(
@@ -4500,10 +4084,7 @@ pub mod chat_server {
                 max_encoding_message_size: None,
             }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> InterceptedService<Self, F>
+        pub fn with_interceptor<F>(inner: T, interceptor: F) -> InterceptedService<Self, F>
         where
             F: tonic::service::Interceptor,
         {
@@ -4547,10 +4128,7 @@ pub mod chat_server {
         type Response = http::Response<tonic::body::Body>;
         type Error = std::convert::Infallible;
         type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(
-            &mut self,
-            _cx: &mut Context<'_>,
-        ) -> Poll<std::result::Result<(), Self::Error>> {
+        fn poll_ready(&mut self, _cx: &mut Context<'_>) -> Poll<std::result::Result<(), Self::Error>> {
             Poll::Ready(Ok(()))
         }
         fn call(&mut self, req: http::Request<B>) -> Self::Future {
@@ -4558,21 +4136,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SignUp" => {
                     #[allow(non_camel_case_types)]
                     struct SignUpSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SignUpRequest>
-                    for SignUpSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SignUpRequest> for SignUpSvc<T> {
                         type Response = super::Session;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SignUpRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SignUpRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::sign_up(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::sign_up(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -4585,14 +4154,8 @@ pub mod chat_server {
                         let method = SignUpSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4601,21 +4164,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/LogIn" => {
                     #[allow(non_camel_case_types)]
                     struct LogInSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::LogInRequest>
-                    for LogInSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::LogInRequest> for LogInSvc<T> {
                         type Response = super::Session;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::LogInRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::LogInRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::log_in(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::log_in(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -4628,14 +4182,8 @@ pub mod chat_server {
                         let method = LogInSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4644,21 +4192,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/LogOut" => {
                     #[allow(non_camel_case_types)]
                     struct LogOutSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::LogOutRequest>
-                    for LogOutSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::LogOutRequest> for LogOutSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::LogOutRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::LogOutRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::log_out(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::log_out(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -4671,14 +4210,8 @@ pub mod chat_server {
                         let method = LogOutSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4687,21 +4220,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetAccount" => {
                     #[allow(non_camel_case_types)]
                     struct GetAccountSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetAccountRequest>
-                    for GetAccountSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetAccountRequest> for GetAccountSvc<T> {
                         type Response = super::Account;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetAccountRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetAccountRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::get_account(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::get_account(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -4714,14 +4238,8 @@ pub mod chat_server {
                         let method = GetAccountSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4730,21 +4248,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetNickname" => {
                     #[allow(non_camel_case_types)]
                     struct SetNicknameSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetNicknameRequest>
-                    for SetNicknameSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetNicknameRequest> for SetNicknameSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetNicknameRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetNicknameRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_nickname(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_nickname(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -4757,14 +4266,8 @@ pub mod chat_server {
                         let method = SetNicknameSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4773,21 +4276,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetViewLimit" => {
                     #[allow(non_camel_case_types)]
                     struct SetViewLimitSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetViewLimitRequest>
-                    for SetViewLimitSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetViewLimitRequest> for SetViewLimitSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetViewLimitRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetViewLimitRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_view_limit(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_view_limit(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -4800,14 +4294,8 @@ pub mod chat_server {
                         let method = SetViewLimitSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4816,23 +4304,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/ChangePassword" => {
                     #[allow(non_camel_case_types)]
                     struct ChangePasswordSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::ChangePasswordRequest>
-                    for ChangePasswordSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ChangePasswordRequest> for ChangePasswordSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ChangePasswordRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ChangePasswordRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::change_password(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::change_password(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -4845,14 +4322,8 @@ pub mod chat_server {
                         let method = ChangePasswordSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4861,23 +4332,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/Reauthenticate" => {
                     #[allow(non_camel_case_types)]
                     struct ReauthenticateSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::ReauthenticateRequest>
-                    for ReauthenticateSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ReauthenticateRequest> for ReauthenticateSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ReauthenticateRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ReauthenticateRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::reauthenticate(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::reauthenticate(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -4890,14 +4350,8 @@ pub mod chat_server {
                         let method = ReauthenticateSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4906,21 +4360,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/ListDevices" => {
                     #[allow(non_camel_case_types)]
                     struct ListDevicesSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ListDevicesRequest>
-                    for ListDevicesSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ListDevicesRequest> for ListDevicesSvc<T> {
                         type Response = super::Devices;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ListDevicesRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ListDevicesRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::list_devices(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::list_devices(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -4933,14 +4378,8 @@ pub mod chat_server {
                         let method = ListDevicesSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4949,21 +4388,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/RevokeDevice" => {
                     #[allow(non_camel_case_types)]
                     struct RevokeDeviceSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::RevokeDeviceRequest>
-                    for RevokeDeviceSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::RevokeDeviceRequest> for RevokeDeviceSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::RevokeDeviceRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::RevokeDeviceRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::revoke_device(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::revoke_device(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -4976,14 +4406,8 @@ pub mod chat_server {
                         let method = RevokeDeviceSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4992,23 +4416,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/DeleteAccount" => {
                     #[allow(non_camel_case_types)]
                     struct DeleteAccountSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::DeleteAccountRequest>
-                    for DeleteAccountSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::DeleteAccountRequest> for DeleteAccountSvc<T> {
                         type Response = super::Lost;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::DeleteAccountRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::DeleteAccountRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::delete_account(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::delete_account(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5021,14 +4434,8 @@ pub mod chat_server {
                         let method = DeleteAccountSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5037,21 +4444,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/FindPeople" => {
                     #[allow(non_camel_case_types)]
                     struct FindPeopleSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::FindPeopleRequest>
-                    for FindPeopleSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::FindPeopleRequest> for FindPeopleSvc<T> {
                         type Response = super::People;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::FindPeopleRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::FindPeopleRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::find_people(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::find_people(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5064,14 +4462,8 @@ pub mod chat_server {
                         let method = FindPeopleSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5080,21 +4472,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetPeople" => {
                     #[allow(non_camel_case_types)]
                     struct GetPeopleSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetPeopleRequest>
-                    for GetPeopleSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetPeopleRequest> for GetPeopleSvc<T> {
                         type Response = super::People;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetPeopleRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetPeopleRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::get_people(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::get_people(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5107,14 +4490,8 @@ pub mod chat_server {
                         let method = GetPeopleSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5123,23 +4500,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/ListConversations" => {
                     #[allow(non_camel_case_types)]
                     struct ListConversationsSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::ListConversationsRequest>
-                    for ListConversationsSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ListConversationsRequest> for ListConversationsSvc<T> {
                         type Response = super::Conversations;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ListConversationsRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ListConversationsRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::list_conversations(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::list_conversations(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5152,14 +4518,8 @@ pub mod chat_server {
                         let method = ListConversationsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5168,23 +4528,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/OpenConversation" => {
                     #[allow(non_camel_case_types)]
                     struct OpenConversationSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::OpenConversationRequest>
-                    for OpenConversationSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::OpenConversationRequest> for OpenConversationSvc<T> {
                         type Response = super::Conversation;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::OpenConversationRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::OpenConversationRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::open_conversation(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::open_conversation(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5197,14 +4546,8 @@ pub mod chat_server {
                         let method = OpenConversationSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5213,21 +4556,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/NextUnread" => {
                     #[allow(non_camel_case_types)]
                     struct NextUnreadSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::NextUnreadRequest>
-                    for NextUnreadSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::NextUnreadRequest> for NextUnreadSvc<T> {
                         type Response = super::Messages;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::NextUnreadRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::NextUnreadRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::next_unread(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::next_unread(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5240,14 +4574,8 @@ pub mod chat_server {
                         let method = NextUnreadSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5256,21 +4584,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetHistory" => {
                     #[allow(non_camel_case_types)]
                     struct GetHistorySvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetHistoryRequest>
-                    for GetHistorySvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetHistoryRequest> for GetHistorySvc<T> {
                         type Response = super::Messages;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetHistoryRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetHistoryRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::get_history(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::get_history(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5283,14 +4602,8 @@ pub mod chat_server {
                         let method = GetHistorySvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5299,21 +4612,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/Send" => {
                     #[allow(non_camel_case_types)]
                     struct SendSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SendRequest>
-                    for SendSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SendRequest> for SendSvc<T> {
                         type Response = super::Sent;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SendRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SendRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::send(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::send(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5326,14 +4630,8 @@ pub mod chat_server {
                         let method = SendSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5342,23 +4640,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/DeleteMessages" => {
                     #[allow(non_camel_case_types)]
                     struct DeleteMessagesSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::DeleteMessagesRequest>
-                    for DeleteMessagesSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::DeleteMessagesRequest> for DeleteMessagesSvc<T> {
                         type Response = super::Count;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::DeleteMessagesRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::DeleteMessagesRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::delete_messages(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::delete_messages(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5371,14 +4658,8 @@ pub mod chat_server {
                         let method = DeleteMessagesSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5387,21 +4668,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/ClearView" => {
                     #[allow(non_camel_case_types)]
                     struct ClearViewSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ClearViewRequest>
-                    for ClearViewSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ClearViewRequest> for ClearViewSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ClearViewRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ClearViewRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::clear_view(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::clear_view(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5414,14 +4686,8 @@ pub mod chat_server {
                         let method = ClearViewSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5430,21 +4696,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetPinned" => {
                     #[allow(non_camel_case_types)]
                     struct SetPinnedSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetPinnedRequest>
-                    for SetPinnedSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetPinnedRequest> for SetPinnedSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetPinnedRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetPinnedRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_pinned(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_pinned(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5457,14 +4714,8 @@ pub mod chat_server {
                         let method = SetPinnedSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5473,21 +4724,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/EditMessage" => {
                     #[allow(non_camel_case_types)]
                     struct EditMessageSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::EditMessageRequest>
-                    for EditMessageSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::EditMessageRequest> for EditMessageSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::EditMessageRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::EditMessageRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::edit_message(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::edit_message(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5500,14 +4742,8 @@ pub mod chat_server {
                         let method = EditMessageSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5516,21 +4752,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/React" => {
                     #[allow(non_camel_case_types)]
                     struct ReactSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ReactRequest>
-                    for ReactSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ReactRequest> for ReactSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ReactRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ReactRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::react(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::react(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5543,14 +4770,8 @@ pub mod chat_server {
                         let method = ReactSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5559,21 +4780,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetNotify" => {
                     #[allow(non_camel_case_types)]
                     struct SetNotifySvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetNotifyRequest>
-                    for SetNotifySvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetNotifyRequest> for SetNotifySvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetNotifyRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetNotifyRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_notify(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_notify(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5586,14 +4798,8 @@ pub mod chat_server {
                         let method = SetNotifySvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5602,23 +4808,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SearchMessages" => {
                     #[allow(non_camel_case_types)]
                     struct SearchMessagesSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::SearchMessagesRequest>
-                    for SearchMessagesSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SearchMessagesRequest> for SearchMessagesSvc<T> {
                         type Response = super::Found;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SearchMessagesRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SearchMessagesRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::search_messages(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::search_messages(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5631,14 +4826,8 @@ pub mod chat_server {
                         let method = SearchMessagesSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5647,21 +4836,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetMarks" => {
                     #[allow(non_camel_case_types)]
                     struct SetMarksSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetMarksRequest>
-                    for SetMarksSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetMarksRequest> for SetMarksSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetMarksRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetMarksRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_marks(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_marks(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5674,14 +4854,8 @@ pub mod chat_server {
                         let method = SetMarksSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5690,21 +4864,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetTyping" => {
                     #[allow(non_camel_case_types)]
                     struct SetTypingSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetTypingRequest>
-                    for SetTypingSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetTypingRequest> for SetTypingSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetTypingRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetTypingRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_typing(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_typing(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5717,14 +4882,8 @@ pub mod chat_server {
                         let method = SetTypingSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5733,21 +4892,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/Upload" => {
                     #[allow(non_camel_case_types)]
                     struct UploadSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::Blob>
-                    for UploadSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::Blob> for UploadSvc<T> {
                         type Response = super::Transfer;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::Blob>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::Blob>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::upload(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::upload(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5760,14 +4910,8 @@ pub mod chat_server {
                         let method = UploadSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5776,21 +4920,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/Discard" => {
                     #[allow(non_camel_case_types)]
                     struct DiscardSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::DiscardRequest>
-                    for DiscardSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::DiscardRequest> for DiscardSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::DiscardRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::DiscardRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::discard(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::discard(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5803,14 +4938,8 @@ pub mod chat_server {
                         let method = DiscardSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5819,21 +4948,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/Fetch" => {
                     #[allow(non_camel_case_types)]
                     struct FetchSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::FetchRequest>
-                    for FetchSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::FetchRequest> for FetchSvc<T> {
                         type Response = super::Transfer;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::FetchRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::FetchRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::fetch(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::fetch(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5846,14 +4966,8 @@ pub mod chat_server {
                         let method = FetchSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5862,21 +4976,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/CreateRoom" => {
                     #[allow(non_camel_case_types)]
                     struct CreateRoomSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::CreateRoomRequest>
-                    for CreateRoomSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::CreateRoomRequest> for CreateRoomSvc<T> {
                         type Response = super::Sent;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::CreateRoomRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::CreateRoomRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::create_room(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::create_room(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5889,14 +4994,8 @@ pub mod chat_server {
                         let method = CreateRoomSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5905,23 +5004,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/ConfigureRoom" => {
                     #[allow(non_camel_case_types)]
                     struct ConfigureRoomSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::ConfigureRoomRequest>
-                    for ConfigureRoomSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ConfigureRoomRequest> for ConfigureRoomSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ConfigureRoomRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ConfigureRoomRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::configure_room(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::configure_room(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5934,14 +5022,8 @@ pub mod chat_server {
                         let method = ConfigureRoomSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5950,21 +5032,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetRole" => {
                     #[allow(non_camel_case_types)]
                     struct SetRoleSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetRoleRequest>
-                    for SetRoleSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetRoleRequest> for SetRoleSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetRoleRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetRoleRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_role(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_role(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -5977,14 +5050,8 @@ pub mod chat_server {
                         let method = SetRoleSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5993,21 +5060,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/AddWebhook" => {
                     #[allow(non_camel_case_types)]
                     struct AddWebhookSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::AddWebhookRequest>
-                    for AddWebhookSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::AddWebhookRequest> for AddWebhookSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::AddWebhookRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::AddWebhookRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::add_webhook(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::add_webhook(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6020,14 +5078,8 @@ pub mod chat_server {
                         let method = AddWebhookSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6036,21 +5088,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/FindRooms" => {
                     #[allow(non_camel_case_types)]
                     struct FindRoomsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::FindRoomsRequest>
-                    for FindRoomsSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::FindRoomsRequest> for FindRoomsSvc<T> {
                         type Response = super::Conversations;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::FindRoomsRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::FindRoomsRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::find_rooms(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::find_rooms(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6063,14 +5106,8 @@ pub mod chat_server {
                         let method = FindRoomsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6079,21 +5116,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/ListMembers" => {
                     #[allow(non_camel_case_types)]
                     struct ListMembersSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ListMembersRequest>
-                    for ListMembersSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ListMembersRequest> for ListMembersSvc<T> {
                         type Response = super::Members;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ListMembersRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ListMembersRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::list_members(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::list_members(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6106,14 +5134,8 @@ pub mod chat_server {
                         let method = ListMembersSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6122,21 +5144,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetRevisions" => {
                     #[allow(non_camel_case_types)]
                     struct GetRevisionsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetRevisionsRequest>
-                    for GetRevisionsSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetRevisionsRequest> for GetRevisionsSvc<T> {
                         type Response = super::Revisions;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetRevisionsRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetRevisionsRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::get_revisions(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::get_revisions(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6149,14 +5162,8 @@ pub mod chat_server {
                         let method = GetRevisionsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6165,23 +5172,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetInvitation" => {
                     #[allow(non_camel_case_types)]
                     struct GetInvitationSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::GetInvitationRequest>
-                    for GetInvitationSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetInvitationRequest> for GetInvitationSvc<T> {
                         type Response = super::Invitations;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetInvitationRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetInvitationRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::get_invitation(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::get_invitation(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6194,14 +5190,8 @@ pub mod chat_server {
                         let method = GetInvitationSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6210,23 +5200,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/ResetPassword" => {
                     #[allow(non_camel_case_types)]
                     struct ResetPasswordSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::ResetPasswordRequest>
-                    for ResetPasswordSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ResetPasswordRequest> for ResetPasswordSvc<T> {
                         type Response = super::Session;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ResetPasswordRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ResetPasswordRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::reset_password(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::reset_password(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6239,14 +5218,8 @@ pub mod chat_server {
                         let method = ResetPasswordSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6255,21 +5228,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/Block" => {
                     #[allow(non_camel_case_types)]
                     struct BlockSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::BlockRequest>
-                    for BlockSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::BlockRequest> for BlockSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::BlockRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::BlockRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::block(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::block(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6282,14 +5246,8 @@ pub mod chat_server {
                         let method = BlockSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6298,21 +5256,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/Report" => {
                     #[allow(non_camel_case_types)]
                     struct ReportSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ReportRequest>
-                    for ReportSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ReportRequest> for ReportSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ReportRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ReportRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::report(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::report(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6325,14 +5274,8 @@ pub mod chat_server {
                         let method = ReportSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6341,21 +5284,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetPolicy" => {
                     #[allow(non_camel_case_types)]
                     struct GetPolicySvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetPolicyRequest>
-                    for GetPolicySvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetPolicyRequest> for GetPolicySvc<T> {
                         type Response = super::Policy;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetPolicyRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetPolicyRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::get_policy(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::get_policy(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6368,14 +5302,8 @@ pub mod chat_server {
                         let method = GetPolicySvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6384,21 +5312,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetPolicy" => {
                     #[allow(non_camel_case_types)]
                     struct SetPolicySvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetPolicyRequest>
-                    for SetPolicySvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetPolicyRequest> for SetPolicySvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetPolicyRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetPolicyRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_policy(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_policy(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6411,14 +5330,8 @@ pub mod chat_server {
                         let method = SetPolicySvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6427,21 +5340,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/Administer" => {
                     #[allow(non_camel_case_types)]
                     struct AdministerSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::AdministerRequest>
-                    for AdministerSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::AdministerRequest> for AdministerSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::AdministerRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::AdministerRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::administer(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::administer(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6454,14 +5358,8 @@ pub mod chat_server {
                         let method = AdministerSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6470,21 +5368,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/Invite" => {
                     #[allow(non_camel_case_types)]
                     struct InviteSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::InviteRequest>
-                    for InviteSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::InviteRequest> for InviteSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::InviteRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::InviteRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::invite(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::invite(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6497,14 +5386,8 @@ pub mod chat_server {
                         let method = InviteSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6513,21 +5396,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetBot" => {
                     #[allow(non_camel_case_types)]
                     struct SetBotSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetBotRequest>
-                    for SetBotSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetBotRequest> for SetBotSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetBotRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetBotRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_bot(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_bot(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6540,14 +5414,8 @@ pub mod chat_server {
                         let method = SetBotSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6556,21 +5424,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetBoard" => {
                     #[allow(non_camel_case_types)]
                     struct SetBoardSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetBoardRequest>
-                    for SetBoardSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetBoardRequest> for SetBoardSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetBoardRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetBoardRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_board(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_board(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6583,14 +5442,8 @@ pub mod chat_server {
                         let method = SetBoardSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6599,21 +5452,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/ListAccounts" => {
                     #[allow(non_camel_case_types)]
                     struct ListAccountsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ListAccountsRequest>
-                    for ListAccountsSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ListAccountsRequest> for ListAccountsSvc<T> {
                         type Response = super::Accounts;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ListAccountsRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ListAccountsRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::list_accounts(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::list_accounts(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6626,14 +5470,8 @@ pub mod chat_server {
                         let method = ListAccountsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6642,23 +5480,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/ListInvitations" => {
                     #[allow(non_camel_case_types)]
                     struct ListInvitationsSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::ListInvitationsRequest>
-                    for ListInvitationsSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ListInvitationsRequest> for ListInvitationsSvc<T> {
                         type Response = super::Invitations;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ListInvitationsRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ListInvitationsRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::list_invitations(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::list_invitations(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6671,14 +5498,8 @@ pub mod chat_server {
                         let method = ListInvitationsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6687,21 +5508,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/ListReports" => {
                     #[allow(non_camel_case_types)]
                     struct ListReportsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ListReportsRequest>
-                    for ListReportsSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ListReportsRequest> for ListReportsSvc<T> {
                         type Response = super::Reports;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ListReportsRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ListReportsRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::list_reports(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::list_reports(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6714,14 +5526,8 @@ pub mod chat_server {
                         let method = ListReportsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6730,21 +5536,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetAuditLog" => {
                     #[allow(non_camel_case_types)]
                     struct GetAuditLogSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetAuditLogRequest>
-                    for GetAuditLogSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetAuditLogRequest> for GetAuditLogSvc<T> {
                         type Response = super::AuditLog;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetAuditLogRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetAuditLogRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::get_audit_log(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::get_audit_log(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6757,14 +5554,8 @@ pub mod chat_server {
                         let method = GetAuditLogSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6773,21 +5564,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetHealth" => {
                     #[allow(non_camel_case_types)]
                     struct GetHealthSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetHealthRequest>
-                    for GetHealthSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetHealthRequest> for GetHealthSvc<T> {
                         type Response = super::Health;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetHealthRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetHealthRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::get_health(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::get_health(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6800,14 +5582,8 @@ pub mod chat_server {
                         let method = GetHealthSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6816,21 +5592,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetPush" => {
                     #[allow(non_camel_case_types)]
                     struct GetPushSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetPushRequest>
-                    for GetPushSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetPushRequest> for GetPushSvc<T> {
                         type Response = super::Push;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetPushRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetPushRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::get_push(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::get_push(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6843,14 +5610,8 @@ pub mod chat_server {
                         let method = GetPushSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6859,21 +5620,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetPush" => {
                     #[allow(non_camel_case_types)]
                     struct SetPushSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetPushRequest>
-                    for SetPushSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetPushRequest> for SetPushSvc<T> {
                         type Response = super::Push;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetPushRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetPushRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_push(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_push(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6886,14 +5638,8 @@ pub mod chat_server {
                         let method = SetPushSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6902,23 +5648,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetQuietHours" => {
                     #[allow(non_camel_case_types)]
                     struct SetQuietHoursSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::SetQuietHoursRequest>
-                    for SetQuietHoursSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetQuietHoursRequest> for SetQuietHoursSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetQuietHoursRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetQuietHoursRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_quiet_hours(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_quiet_hours(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6931,14 +5666,8 @@ pub mod chat_server {
                         let method = SetQuietHoursSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6947,21 +5676,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/FindMentions" => {
                     #[allow(non_camel_case_types)]
                     struct FindMentionsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::FindMentionsRequest>
-                    for FindMentionsSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::FindMentionsRequest> for FindMentionsSvc<T> {
                         type Response = super::Mentioned;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::FindMentionsRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::FindMentionsRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::find_mentions(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::find_mentions(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -6974,14 +5694,8 @@ pub mod chat_server {
                         let method = FindMentionsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6990,21 +5704,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetAlarms" => {
                     #[allow(non_camel_case_types)]
                     struct SetAlarmsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetAlarmsRequest>
-                    for SetAlarmsSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetAlarmsRequest> for SetAlarmsSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetAlarmsRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetAlarmsRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_alarms(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_alarms(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7017,14 +5722,8 @@ pub mod chat_server {
                         let method = SetAlarmsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7033,21 +5732,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/RaiseAlarm" => {
                     #[allow(non_camel_case_types)]
                     struct RaiseAlarmSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::RaiseAlarmRequest>
-                    for RaiseAlarmSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::RaiseAlarmRequest> for RaiseAlarmSvc<T> {
                         type Response = super::Sent;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::RaiseAlarmRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::RaiseAlarmRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::raise_alarm(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::raise_alarm(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7060,14 +5750,8 @@ pub mod chat_server {
                         let method = RaiseAlarmSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7076,21 +5760,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/AnswerAlarm" => {
                     #[allow(non_camel_case_types)]
                     struct AnswerAlarmSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::AnswerAlarmRequest>
-                    for AnswerAlarmSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::AnswerAlarmRequest> for AnswerAlarmSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::AnswerAlarmRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::AnswerAlarmRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::answer_alarm(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::answer_alarm(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7103,14 +5778,8 @@ pub mod chat_server {
                         let method = AnswerAlarmSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7119,21 +5788,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/EndAlarm" => {
                     #[allow(non_camel_case_types)]
                     struct EndAlarmSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::EndAlarmRequest>
-                    for EndAlarmSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::EndAlarmRequest> for EndAlarmSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::EndAlarmRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::EndAlarmRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::end_alarm(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::end_alarm(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7146,14 +5806,8 @@ pub mod chat_server {
                         let method = EndAlarmSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7162,21 +5816,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetRollCall" => {
                     #[allow(non_camel_case_types)]
                     struct GetRollCallSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetRollCallRequest>
-                    for GetRollCallSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetRollCallRequest> for GetRollCallSvc<T> {
                         type Response = super::RollCall;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetRollCallRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetRollCallRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::get_roll_call(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::get_roll_call(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7189,14 +5834,8 @@ pub mod chat_server {
                         let method = GetRollCallSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7205,23 +5844,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/EraseRollCall" => {
                     #[allow(non_camel_case_types)]
                     struct EraseRollCallSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::EraseRollCallRequest>
-                    for EraseRollCallSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::EraseRollCallRequest> for EraseRollCallSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::EraseRollCallRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::EraseRollCallRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::erase_roll_call(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::erase_roll_call(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7234,14 +5862,8 @@ pub mod chat_server {
                         let method = EraseRollCallSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7250,21 +5872,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetPicture" => {
                     #[allow(non_camel_case_types)]
                     struct GetPictureSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetPictureRequest>
-                    for GetPictureSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetPictureRequest> for GetPictureSvc<T> {
                         type Response = super::Image;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetPictureRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetPictureRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::get_picture(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::get_picture(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7277,14 +5890,8 @@ pub mod chat_server {
                         let method = GetPictureSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7293,21 +5900,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetPicture" => {
                     #[allow(non_camel_case_types)]
                     struct SetPictureSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetPictureRequest>
-                    for SetPictureSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetPictureRequest> for SetPictureSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetPictureRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetPictureRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_picture(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_picture(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7320,14 +5918,8 @@ pub mod chat_server {
                         let method = SetPictureSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7336,21 +5928,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetStatus" => {
                     #[allow(non_camel_case_types)]
                     struct SetStatusSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetStatusRequest>
-                    for SetStatusSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetStatusRequest> for SetStatusSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetStatusRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetStatusRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_status(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_status(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7363,14 +5946,8 @@ pub mod chat_server {
                         let method = SetStatusSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7379,23 +5956,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/HideConversation" => {
                     #[allow(non_camel_case_types)]
                     struct HideConversationSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::HideConversationRequest>
-                    for HideConversationSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::HideConversationRequest> for HideConversationSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::HideConversationRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::HideConversationRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::hide_conversation(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::hide_conversation(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7408,14 +5974,8 @@ pub mod chat_server {
                         let method = HideConversationSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7424,23 +5984,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/ForwardMessage" => {
                     #[allow(non_camel_case_types)]
                     struct ForwardMessageSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::ForwardMessageRequest>
-                    for ForwardMessageSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ForwardMessageRequest> for ForwardMessageSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ForwardMessageRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ForwardMessageRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::forward_message(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::forward_message(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7453,14 +6002,8 @@ pub mod chat_server {
                         let method = ForwardMessageSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7469,21 +6012,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/PinMessage" => {
                     #[allow(non_camel_case_types)]
                     struct PinMessageSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::PinMessageRequest>
-                    for PinMessageSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::PinMessageRequest> for PinMessageSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::PinMessageRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::PinMessageRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::pin_message(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::pin_message(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7496,14 +6030,8 @@ pub mod chat_server {
                         let method = PinMessageSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7512,21 +6040,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/MarkUnread" => {
                     #[allow(non_camel_case_types)]
                     struct MarkUnreadSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::MarkUnreadRequest>
-                    for MarkUnreadSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::MarkUnreadRequest> for MarkUnreadSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::MarkUnreadRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::MarkUnreadRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::mark_unread(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::mark_unread(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7539,14 +6058,8 @@ pub mod chat_server {
                         let method = MarkUnreadSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7555,21 +6068,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/Rename" => {
                     #[allow(non_camel_case_types)]
                     struct RenameSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::RenameRequest>
-                    for RenameSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::RenameRequest> for RenameSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::RenameRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::RenameRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::rename(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::rename(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7582,14 +6086,8 @@ pub mod chat_server {
                         let method = RenameSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7598,23 +6096,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetMeetingUrl" => {
                     #[allow(non_camel_case_types)]
                     struct SetMeetingUrlSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::SetMeetingUrlRequest>
-                    for SetMeetingUrlSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetMeetingUrlRequest> for SetMeetingUrlSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SetMeetingUrlRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SetMeetingUrlRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::set_meeting_url(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::set_meeting_url(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7627,14 +6114,8 @@ pub mod chat_server {
                         let method = SetMeetingUrlSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7643,23 +6124,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/AcceptInvitation" => {
                     #[allow(non_camel_case_types)]
                     struct AcceptInvitationSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::UnaryService<super::AcceptInvitationRequest>
-                    for AcceptInvitationSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::AcceptInvitationRequest> for AcceptInvitationSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::AcceptInvitationRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::AcceptInvitationRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::accept_invitation(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::accept_invitation(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7672,14 +6142,8 @@ pub mod chat_server {
                         let method = AcceptInvitationSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7688,21 +6152,12 @@ pub mod chat_server {
                 "/samira.v2.Chat/Sync" => {
                     #[allow(non_camel_case_types)]
                     struct SyncSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SyncRequest>
-                    for SyncSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SyncRequest> for SyncSvc<T> {
                         type Response = super::Changes;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SyncRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SyncRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::sync(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::sync(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7715,14 +6170,8 @@ pub mod chat_server {
                         let method = SyncSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -7731,24 +6180,13 @@ pub mod chat_server {
                 "/samira.v2.Chat/Events" => {
                     #[allow(non_camel_case_types)]
                     struct EventsSvc<T: Chat>(pub Arc<T>);
-                    impl<
-                        T: Chat,
-                    > tonic::server::ServerStreamingService<super::EventsRequest>
-                    for EventsSvc<T> {
+                    impl<T: Chat> tonic::server::ServerStreamingService<super::EventsRequest> for EventsSvc<T> {
                         type Response = super::Event;
                         type ResponseStream = T::EventsStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::EventsRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::EventsRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::events(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::events(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7761,14 +6199,8 @@ pub mod chat_server {
                         let method = EventsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.server_streaming(method, req).await;
                         Ok(res)
                     };
@@ -7777,24 +6209,16 @@ pub mod chat_server {
                 "/samira.v2.Chat/Write" => {
                     #[allow(non_camel_case_types)]
                     struct WriteSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::StreamingService<super::WriteRequest>
-                    for WriteSvc<T> {
+                    impl<T: Chat> tonic::server::StreamingService<super::WriteRequest> for WriteSvc<T> {
                         type Response = super::WriteReply;
                         type ResponseStream = T::WriteStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
                         fn call(
                             &mut self,
-                            request: tonic::Request<
-                                tonic::Streaming<super::WriteRequest>,
-                            >,
+                            request: tonic::Request<tonic::Streaming<super::WriteRequest>>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Chat>::write(&inner, request).await
-                            };
+                            let fut = async move { <T as Chat>::write(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -7807,38 +6231,20 @@ pub mod chat_server {
                         let method = WriteSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
+                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
+                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
                         let res = grpc.streaming(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
                 }
-                _ => {
-                    Box::pin(async move {
-                        let mut response = http::Response::new(
-                            tonic::body::Body::default(),
-                        );
-                        let headers = response.headers_mut();
-                        headers
-                            .insert(
-                                tonic::Status::GRPC_STATUS,
-                                (tonic::Code::Unimplemented as i32).into(),
-                            );
-                        headers
-                            .insert(
-                                http::header::CONTENT_TYPE,
-                                tonic::metadata::GRPC_CONTENT_TYPE,
-                            );
-                        Ok(response)
-                    })
-                }
+                _ => Box::pin(async move {
+                    let mut response = http::Response::new(tonic::body::Body::default());
+                    let headers = response.headers_mut();
+                    headers.insert(tonic::Status::GRPC_STATUS, (tonic::Code::Unimplemented as i32).into());
+                    headers.insert(http::header::CONTENT_TYPE, tonic::metadata::GRPC_CONTENT_TYPE);
+                    Ok(response)
+                }),
             }
         }
     }

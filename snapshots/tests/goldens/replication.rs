@@ -303,6 +303,14 @@ fn import_items_of_0_3() -> Vec<Item<'static>> {
         Item::Report(Box::new(report)),
         Item::Attendance { conversation, number: 4, person, attendance },
         Item::Alarm { conversation, alarm, is_latest: true },
+        Item::RoomAuthors(import::authors::RoomAuthors {
+            conversation,
+            name: person,
+            topic: 300,
+            picture: 0,
+            earlier_name: "lab",
+            earlier_name_by: 5,
+        }),
         Item::LateFiles(import::late::LateFiles {
             conversation,
             key: 8,

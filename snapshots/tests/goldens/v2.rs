@@ -83,6 +83,7 @@ const HELLO: Message<'_> = Message {
     forwarded: false,
     pinned: false,
     replies: 0,
+    imported: false,
 };
 
 const MARK: Mark = Mark { conversation: 3, user: 2, delivered: 9, read: 8 };
@@ -129,6 +130,7 @@ fn revised() -> Message<'static> {
         forwarded: true,
         pinned: true,
         replies: 2,
+        imported: true,
         ..HELLO
     }
 }
@@ -261,7 +263,7 @@ fn requests() -> Vec<Request<'static>> {
             ..Default::default()
         }),
         Request::People(request::People { users: list([2, 77]) }),
-        Request::Revisions(request::Revisions { conversation: 8, after: 4700, limit: 100 }),
+        Request::Revisions(request::Revisions { conversation: 8, after: 4700, limit: 100, former: true }),
         Request::Invitation(request::Invitation { invitation: CODE }),
         Request::Reset(request::Reset { invitation: CODE, new_password: NEW_PASSWORD, device_name: "laptop" }),
         Request::Block(request::Block { user: 77, on: true, seq: 79 }),
@@ -488,6 +490,9 @@ fn replies() -> Vec<Reply<'static>> {
             cursor: 4705,
             more: true,
             stale: true,
+            edited: list([5]),
+            cleared: 3,
+            gone: true,
         }),
     ]
 }

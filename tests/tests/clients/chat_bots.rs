@@ -11,6 +11,7 @@ use harness::{Running, example, wait_for};
 use rustix::process::{Pid, Signal, kill_process_group};
 use wire::codec::Codec;
 use wire::limits::IDLE_TIMEOUT_MS_MAX;
+use wire::v2::item::MENTION_ALL;
 
 use crate::chat_binary::{REFUSED, Ran, Tail, Terminal, USAGE, signed_up};
 use crate::chat_rooms::{column, next_texts};
@@ -129,6 +130,21 @@ fn manual_bot_answers_after_the_idle_timeout_and_a_failover() {
     cluster.nodes[0].kill();
     run(&ann, "--timeout 50s send bot !echo moved").done();
     expect_answers(&ann, "bot", &["early", "late", "moved"]);
+}
+
+#[test]
+fn reply_that_repeats_a_mention_of_everybody_mentions_nobody() {
+    let (_cluster, [ann, bot]) = signed_up(1, ["ann", "bot"]);
+    run(&ann, "room create lab bot").done();
+    run(&ann, "send room:lab !echo `@HERE`").done();
+    run(&ann, "send room:lab !announce").done();
+    run(&bot, "history room:lab").done();
+    run(&bot, "send room:lab --reply-to 2 @here").done();
+    run(&bot, "send room:lab --reply-to 3 @here").done();
+
+    let lines = ann.chat(&["--json", "history", "room:lab"]).json();
+    let answers = lines.iter().filter(|line| line["sender"] == "bot");
+    assert_eq!(Vec::from_iter(answers.map(|line| line["mentions"][0] == MENTION_ALL)), [false, true]);
 }
 
 #[test]

@@ -159,7 +159,7 @@ fn members_see_a_room_only_between_joining_and_removal() {
         assert_eq!((whole.text, whole.length), (long, 0));
         let delete = pb::DeleteMessagesRequest { conversation: room, numbers: vec![sent.number], seq: ann.seq() };
         call!(ann, delete_messages, delete).unwrap();
-        let revisions = pb::GetRevisionsRequest { conversation: room, after: sent.id, limit: 0 };
+        let revisions = pb::GetRevisionsRequest { conversation: room, after: sent.id, limit: 0, former: false };
         let deleted = call!(bob, get_revisions, revisions).unwrap().deleted;
         assert_eq!(Vec::from_iter(deleted.iter().map(|deleted| deleted.number)), [sent.number]);
 

@@ -395,5 +395,6 @@ fn import_names_a_file_that_has_become_unreadable() {
     fs::write(archive.join("lab/attachments/F1-a.txt"), "cut").unwrap();
     writeln!(keyboard, "yes").unwrap();
     let printed: String = printed.collect();
-    assert!(child.wait().unwrap().success() && printed.contains("cannot read lab/attachments/F1-a.txt"), "{printed}");
+    assert!(printed.contains("cannot read lab/attachments/F1-a.txt"), "{printed}");
+    assert_eq!(child.wait().unwrap().code(), Some(1));
 }

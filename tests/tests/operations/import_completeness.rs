@@ -54,6 +54,27 @@ fn enterprise_grid_arrives_with_its_direct_and_shared_conversations() {
 }
 
 #[test]
+fn later_export_reaches_nobody_who_has_left_a_private_channel_unless_that_is_allowed() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let root = cluster.profile("slack");
+    let import_with = |members: &[&str], posts: Value, options: &[&str]| {
+        let users = json!([{"id": "U1", "name": "ann"}, {"id": "U2", "name": "bob"}]);
+        let groups = json!([{"id": "G1", "name": "staff", "members": members}]);
+        write_slack(&root, &[("users.json", users), ("groups.json", groups), ("staff/2026-01-01.json", posts)]);
+        import(node, &root, &[&["--from", "slack", "--yes"], options].concat())
+    };
+    let first = slack_post("1", "hello");
+    let both = json!([first, slack_post("2", "about Bob")]);
+    import_with(&["U1", "U2"], json!([first]), &[]).unwrap();
+
+    assert!(import_with(&["U1"], both.clone(), &[]).unwrap_err().contains("bob in staff"));
+    assert_eq!(exported(node, "message", &["text"]), json!([["hello"]]));
+    import_with(&["U1"], both, &["--allow-other-readers"]).unwrap();
+    assert_eq!(exported(node, "message", &["text"]), json!([["hello"], ["about Bob"]]));
+}
+
+#[test]
 fn operator_learns_how_many_messages_are_not_imported() {
     let cluster = Cluster::start(1);
     let root = cluster.profile("slack");

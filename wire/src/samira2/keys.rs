@@ -354,6 +354,8 @@ pub const KEYS: &[&str] = &[
     "roll_calls",
     "erase_roll_call",
     "alarm_rooms",
+    "imported",
+    "former",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -64,6 +64,8 @@ messages! {
         pinned: bool,
         /// Number of replies to it that are not deleted.
         replies: u64,
+        /// Whether an import has added it. Bots do not act on such messages.
+        imported: bool,
     }
 
     /// The reactions to a message that have the same emoji.

@@ -229,6 +229,12 @@ messages! {
         more: bool,
         /// Whether no majority confirmed this reply.
         stale: bool,
+        /// For a former member of a room: numbers of messages whose text was replaced.
+        edited: List<'a, u64>,
+        /// For a former member of a room: the number up to which its messages have expired or are hidden.
+        cleared: u64,
+        /// For a former member of a room: whether the room was deleted.
+        gone: bool,
     }
 
     /// Content of [`Reply::Found`].

@@ -695,6 +695,8 @@ messages! {
         after: u64,
         /// Maximum number of revisions in the reply; 0 lets the node choose.
         limit: u64,
+        /// Whether the user has left the room, and asks only what the device must erase from its copy.
+        former: bool,
     }
 
     /// Content of [`Request::Rooms`].

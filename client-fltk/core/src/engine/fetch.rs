@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 
 use wire::limits::{PEOPLE_PER_REPLY_MAX, RETRY_MS_MAX, ROOM_UNREAD_MAX};
 use wire::time::Millis;
-use wire::v2::{Reply, Request, request};
+use wire::v2::{Code, Reply, Request, request};
 
 use super::local::Local;
-use crate::model::delta::of_revisions;
+use crate::model::delta::{of_erasures, of_revisions};
 use crate::model::{
     Conversation, Delta, Message, MessageSource, Model, Outgoing, Person, Revision, Room, RoomChange, Target, Write,
     WriteState,
@@ -24,10 +24,18 @@ const FETCHES_MAX: usize = 16;
 /// Minimum interval between fetches of one room's summary, and before a request that made no progress is repeated.
 const REFETCH_MS: u64 = 1_000;
 
+/// Interval at which the copy of a room that the user has left is checked. Deleted text must be gone within 24 hours.
+const FORMER_ROOM_CHECK_MS: u64 = 6 * 60 * 60 * 1_000;
+
 /// One background request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Fetch {
     Revisions {
+        conversation: u64,
+        after: u64,
+    },
+    /// Asks what to erase from the copy of a room that the user has left.
+    Erasures {
         conversation: u64,
         after: u64,
     },
@@ -51,6 +59,7 @@ pub(super) enum Fetch {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Slot {
     Revisions(u64),
+    Erasures(u64),
     Summary(u64),
     Page(u64),
     People,
@@ -60,7 +69,10 @@ impl Fetch {
     pub(super) fn request(&self) -> Request<'static> {
         match *self {
             Self::Revisions { conversation, after } => {
-                Request::Revisions(request::Revisions { conversation, after, limit: 0 })
+                Request::Revisions(request::Revisions { conversation, after, limit: 0, former: false })
+            }
+            Self::Erasures { conversation, after } => {
+                Request::Revisions(request::Revisions { conversation, after, limit: 0, former: true })
             }
             Self::Summary { conversation, .. } => {
                 Request::Conversations(request::Page { conversation, ..Default::default() })
@@ -75,6 +87,7 @@ impl Fetch {
     fn slot(&self) -> Slot {
         match *self {
             Self::Revisions { conversation, .. } => Slot::Revisions(conversation),
+            Self::Erasures { conversation, .. } => Slot::Erasures(conversation),
             Self::Summary { conversation, .. } => Slot::Summary(conversation),
             Self::Page { conversation, .. } => Slot::Page(conversation),
             Self::People(_) => Slot::People,
@@ -88,6 +101,8 @@ pub(super) struct Fetcher {
     in_flight: Vec<Slot>,
     /// For each paused slot, the time at which it may be used again.
     paused: BTreeMap<Slot, Millis>,
+    /// For each room that the user has left, the change number up to which its erasures were applied.
+    erased: BTreeMap<u64, u64>,
 }
 
 impl Fetcher {
@@ -99,9 +114,14 @@ impl Fetcher {
         let on_screen = view.and_then(|id| conversations.get(&id));
         let others = conversations.values().filter(|found| Some(found.id) != view);
         let for_conversations = on_screen.into_iter().chain(others).flat_map(|found| wanted(found, &local.model, view));
+        let erasures = conversations.values().filter(|found| found.is_copy_of_former_room()).map(|found| {
+            let after = self.erased.get(&found.id).copied().unwrap_or(found.revisions.known);
+            Fetch::Erasures { conversation: found.id, after }
+        });
 
         let capacity = FETCHES_MAX.saturating_sub(self.in_flight.len());
-        names(local).into_iter().chain(for_conversations).filter(|fetch| is_free(fetch.slot())).take(capacity).collect()
+        let all = names(local).into_iter().chain(for_conversations).chain(erasures);
+        all.filter(|fetch| is_free(fetch.slot())).take(capacity).collect()
     }
 
     pub(super) fn sent(&mut self, fetch: &Fetch) {
@@ -121,6 +141,14 @@ impl Fetcher {
         match (fetch, reply) {
             (&Fetch::Revisions { conversation, after }, Some(Reply::Revisions(revisions))) => {
                 local.change_existing(conversation, of_revisions(conversation, after, revisions));
+            }
+            (&Fetch::Erasures { conversation, after }, Some(Reply::Revisions(erasures))) if !erasures.stale => {
+                local.change_existing(conversation, of_erasures(conversation, erasures));
+                self.erased.insert(conversation, erasures.cursor);
+                pause_ms = if erasures.more && erasures.cursor > after { 0 } else { FORMER_ROOM_CHECK_MS };
+            }
+            (Fetch::Erasures { .. }, Some(Reply::Error(error))) if error.code == Code::NoSuchConversation => {
+                pause_ms = FORMER_ROOM_CHECK_MS;
             }
             (&Fetch::Summary { conversation, .. }, Some(Reply::Conversations(list))) => {
                 if let Some(summary) = list.conversations.iter().find(|summary| summary.conversation == conversation)
@@ -145,7 +173,8 @@ impl Fetcher {
         }
         let slot = fetch.slot();
         self.in_flight.retain(|&open| open != slot);
-        if matches!(slot, Slot::Summary(_)) || matches!(reply, Some(Reply::Error(_))) || is_wanted(local, fetch, view) {
+        let is_paced = matches!(slot, Slot::Summary(_) | Slot::Erasures(_)) && pause_ms > 0;
+        if is_paced || matches!(reply, Some(Reply::Error(_))) || is_wanted(local, fetch, view) {
             self.paused.insert(slot, local.now().after(pause_ms));
         }
     }
@@ -162,7 +191,7 @@ impl Fetcher {
 
 /// Whether the current model would produce exactly this request again.
 fn is_wanted(local: &Local, fetch: &Fetch, view: Option<u64>) -> bool {
-    let (Slot::Revisions(id) | Slot::Summary(id) | Slot::Page(id)) = fetch.slot() else {
+    let (Slot::Revisions(id) | Slot::Erasures(id) | Slot::Summary(id) | Slot::Page(id)) = fetch.slot() else {
         return names(local).as_ref() == Some(fetch);
     };
     local.model.conversations.get(&id).is_some_and(|room| wanted(room, &local.model, view).contains(fetch))

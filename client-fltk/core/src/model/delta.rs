@@ -253,6 +253,10 @@ impl Delta {
         Self::Deleted { conversation: deleted.conversation, number: deleted.number }
     }
 
+    fn room_gone(conversation: u64) -> Self {
+        Self::Conversation(Summary { conversation, role: Some(Role::Out), gone: true, ..Summary::default() })
+    }
+
     fn receipts(mark: &item::Mark) -> Self {
         let receipts = Receipts { delivered: mark.delivered, read: mark.read };
         Self::Receipts { conversation: mark.conversation, user: mark.user, receipts }
@@ -308,12 +312,7 @@ pub fn of_event(event: &Event<'_>, now_ms: u64) -> Vec<Delta> {
             Delta::Revised { conversation: it.conversation, revision: Revision::Reacted(it.into()) },
             cursor(it.id),
         ],
-        Event::Room(changed) if changed.room.gone => {
-            let conversation = changed.conversation;
-            let role = Some(Role::Out);
-            let summary = Summary { conversation, role, gone: true, ..Summary::default() };
-            vec![Delta::Conversation(summary), cursor(changed.id)]
-        }
+        Event::Room(changed) if changed.room.gone => vec![Delta::room_gone(changed.conversation), cursor(changed.id)],
         Event::Room(changed) => {
             let change = RoomChange::Settings((&changed.room).into());
             vec![Delta::Room { conversation: changed.conversation, change }, cursor(changed.id)]
@@ -377,6 +376,20 @@ pub fn of_revisions(conversation: u64, after: u64, revisions: &reply::Revisions<
     let current = revisions.messages.iter().map(|message| Revision::Current(message.into()));
     let ends = [Revision::Pulled { after, cursor: revisions.cursor }];
     deleted.chain(current.chain(ends).map(|revision| Delta::Revised { conversation, revision })).collect()
+}
+
+/// Converts a reply to `revisions` with `former` into changes. It lacks the other revisions, so the copy does not become
+/// more current.
+#[must_use]
+pub fn of_erasures(conversation: u64, erasures: &reply::Revisions<'_>) -> Vec<Delta> {
+    if erasures.gone {
+        return vec![Delta::room_gone(conversation)];
+    }
+    let cleared = (erasures.cleared != 0).then_some(Delta::Cleared { conversation, upto: erasures.cleared });
+    let deleted = erasures.deleted.iter().map(|deleted| Delta::Deleted { conversation, number: deleted.number });
+    let edited =
+        erasures.edited.iter().map(|&number| Delta::Revised { conversation, revision: Revision::Replaced(number) });
+    cleared.into_iter().chain(deleted).chain(edited).collect()
 }
 
 fn of_messages(conversation: u64, messages: &reply::Messages<'_>, source: MessageSource) -> Vec<Delta> {

@@ -94,7 +94,8 @@ impl Model {
                 hash.number(message.id);
                 hash.number(message.sender);
                 hash.number(message.time_ms);
-                let Details { references, changed, edited_ms, reactions, pinned, replies } = message.details();
+                let Details { references, changed, edited_ms, reactions, pinned, replies, imported: _ } =
+                    message.details();
                 let counts = [references.mentions.len(), reactions.len()].map(|count| count as u64);
                 let numbers =
                     [references.reply_to, *changed, *edited_ms, *replies, u64::from(*pinned)].into_iter().chain(counts);

@@ -145,6 +145,9 @@ pub struct Details {
     /// Number of replies to it that are not deleted.
     #[serde(default)]
     pub replies: u64,
+    /// Whether an import has added it.
+    #[serde(default)]
+    pub imported: bool,
 }
 
 impl Details {
@@ -185,6 +188,7 @@ impl Message {
             reactions: Vec::new(),
             pinned: false,
             replies: 0,
+            imported: false,
         };
         self.details.as_deref().unwrap_or(&NONE)
     }
@@ -225,6 +229,7 @@ impl From<&item::Message<'_>> for Message {
             },
             pinned: message.pinned,
             replies: message.replies,
+            imported: message.imported,
             changed: message.changed,
             edited_ms: message.edited_ms,
             reactions: message.reactions.iter().take(REACTIONS_MAX).map(Reaction::from).collect(),

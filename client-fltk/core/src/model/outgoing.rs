@@ -116,6 +116,15 @@ impl Write {
         Self::Send { to, text, references: References::default() }
     }
 
+    /// Whether it holds the text of a message.
+    #[must_use]
+    pub fn has_text(&self) -> bool {
+        match self {
+            Self::Send { .. } => true,
+            Self::Request { request, .. } => matches!(request.decode(), Some(Request::Edit(_))),
+        }
+    }
+
     /// Makes a write of a request, whose sequence number is ignored. A message carries no `record`.
     #[must_use]
     pub fn new(request: Request<'_>, record: Option<Record>) -> Self {

@@ -80,6 +80,9 @@ pub enum Revision {
     /// The changes before this one are all revisions above `after` and up to `cursor`.
     #[expect(missing_docs)]
     Pulled { after: u64, cursor: u64 },
+    /// The message with this number has a new text, which a former member may not see. It leaves a gap and no tombstone,
+    /// because the user may join again.
+    Replaced(u64),
 }
 
 impl Revision {
@@ -91,7 +94,7 @@ impl Revision {
             | Self::Reacted(OwnedReacted { number, .. })
             | Self::Annotated(OwnedAnnotated { number, .. })
             | Self::Current(Message { number, .. }) => Some(number),
-            Self::Missed(_) | Self::Deleted(_) | Self::ReadAt(_) | Self::Pulled { .. } => None,
+            Self::Missed(_) | Self::Deleted(_) | Self::ReadAt(_) | Self::Pulled { .. } | Self::Replaced(_) => None,
         }
     }
 }
@@ -114,6 +117,13 @@ impl Conversation {
     #[must_use]
     pub fn lacks_revisions(&self) -> bool {
         self.revisions.known < self.revisions.latest && !self.is_left() && !is_orphaned(self.id)
+    }
+
+    /// Whether this is the copy of a room that the user has left, of whose revisions no node tells unless it is asked.
+    #[must_use]
+    pub fn is_copy_of_former_room(&self) -> bool {
+        let has_text = !self.spans.is_empty() || !self.messages.is_empty() || self.preview.is_some();
+        has_text && self.is_left() && !is_orphaned(self.id)
     }
 
     /// Numbers of the unread messages that mention `me`, ascending. Only the first [`UNREAD_MENTIONS_MAX`] are sure.
@@ -195,6 +205,11 @@ impl Model {
                     found.message(Message { seq: 0, ..message.clone() }, MessageSource::History, me);
                 }
                 self.note_mention(conversation, message.number, message.sender, &message.details().references.mentions);
+            }
+            Revision::Replaced(number) => {
+                found.erase(number);
+                found.messages.remove(&number);
+                found.spans.remove(number);
             }
             Revision::Current(_) => {}
         }

@@ -26,7 +26,7 @@ const SETTINGS_VERSION: u32 = 1;
 pub struct Room {
     /// Settings, as they were last reported while the user was a member.
     pub settings: RoomSettings,
-    /// The user's role. Without membership the cached messages stay, but receive no more revisions.
+    /// The user's role. Without membership the cached messages stay, until they are deleted or edited.
     pub role: Role,
     /// Whether the unread count or the preview may be wrong until the summary is fetched again.
     pub outdated: bool,

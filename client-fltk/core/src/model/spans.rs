@@ -37,6 +37,16 @@ impl Spans {
         self.ranges.splice(from..to, [(start, end)]);
     }
 
+    /// Removes one number.
+    pub fn remove(&mut self, number: u64) {
+        let at = self.ranges.partition_point(|&(_, end)| end < number);
+        if let Some(&(start, end)) = self.ranges.get(at).filter(|(start, _)| *start <= number) {
+            let before = (start < number).then(|| (start, number - 1));
+            let after = (number < end).then(|| (number + 1, end));
+            self.ranges.splice(at..=at, before.into_iter().chain(after));
+        }
+    }
+
     /// Removes all numbers up to `upto`.
     pub fn cut(&mut self, upto: u64) {
         self.ranges.retain_mut(|(start, end)| {

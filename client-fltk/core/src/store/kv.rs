@@ -24,7 +24,7 @@ use super::touched::erases_text;
 use super::{Batch, Contents, Touched};
 use crate::link::Address;
 use crate::model::orphaned::next_range;
-use crate::model::{Account, Conversation, Draft, Message, Model, Outgoing, Person, Record, is_orphaned};
+use crate::model::{Account, Conversation, Delta, Draft, Message, Model, Outgoing, Person, Record, is_orphaned};
 
 /// Messages that are in memory at a time while a history is orphaned.
 const ORPHANED_AT_ONCE: usize = 1024;
@@ -234,10 +234,25 @@ pub fn parts(batch: Batch<'_>) -> impl Iterator<Item = Part<'_>> {
 }
 
 impl Part<'_> {
-    /// Whether it may delete or replace the text of a message, of which the store must then keep no trace.
-    #[must_use]
-    pub fn erases_text(&self) -> bool {
-        self.touched.is_some() && self.batch.deltas.iter().any(erases_text)
+    /// Whether it may delete or replace the text of a message, of which the store must then keep no trace. Ask before
+    /// [`Part::write`].
+    ///
+    /// # Errors
+    /// Those of the transaction, and [`Damaged`].
+    pub async fn erases_text<T: Transaction>(&self, from: &T) -> Result<bool, T::Error> {
+        if self.touched.is_none() {
+            return Ok(false);
+        }
+        for delta in self.batch.deltas {
+            // Most writes that leave the outbox are read markers.
+            if let Delta::Dropped { key: id } = delta
+                && let Some(outgoing) = read_one::<Outgoing, _>(from, &key(OUTBOX, *id)).await?
+                && outgoing.write.has_text()
+            {
+                return Ok(true);
+            }
+        }
+        Ok(self.batch.deltas.iter().any(erases_text))
     }
 
     /// Writes the rows.
@@ -275,6 +290,9 @@ async fn write_model<T: Transaction>(to: &T, touched: &Touched, model: &Model) -
     }
     for conversation in touched.conversations.iter().filter_map(|id| model.conversations.get(id)) {
         write_conversation(to, conversation, model.me())?;
+    }
+    for &(id, number) in &touched.replaced {
+        to.delete(only(&message_key(id, number)))?;
     }
     for (id, number) in touched.messages(model) {
         let key = message_key(id, number);

@@ -31,6 +31,8 @@ pub(crate) struct Touched {
     pub(crate) gone: BTreeSet<u64>,
     /// Messages that came or were deleted.
     messages: BTreeSet<(u64, u64)>,
+    /// Messages whose rows are deleted without a tombstone, before the others are written.
+    pub(crate) replaced: BTreeSet<(u64, u64)>,
     /// Messages that were edited or reacted to, if they are in memory.
     revised: BTreeSet<(u64, u64)>,
     /// Table and key of each record.
@@ -76,6 +78,7 @@ impl Touched {
                 self.conversations.clear();
                 self.gone.clear();
                 self.revised.clear();
+                self.replaced.clear();
                 self.messages_before.append(&mut self.messages);
                 self.cleared_before.append(&mut self.cleared);
             }
@@ -105,6 +108,11 @@ impl Touched {
                 self.conversations.insert(*conversation);
                 self.messages.insert((*conversation, *number));
                 self.prune_outbox = true;
+            }
+            &Delta::Revised { conversation, revision: Revision::Replaced(number) } => {
+                self.conversations.insert(conversation);
+                self.messages.insert((conversation, number));
+                self.replaced.insert((conversation, number));
             }
             Delta::Revised { conversation, revision } => {
                 self.conversations.insert(*conversation);
@@ -146,7 +154,7 @@ impl Touched {
     }
 }
 
-/// Whether a change may delete or replace the text of a message.
+/// Whether a change may delete or replace the text of a message outside the outbox.
 pub(super) fn erases_text(delta: &Delta) -> bool {
     match delta {
         Delta::Wipe
@@ -154,8 +162,7 @@ pub(super) fn erases_text(delta: &Delta) -> bool {
         | Delta::Deleted { .. }
         | Delta::Cleared { .. }
         | Delta::RoomRemoved { .. }
-        | Delta::Dropped { .. }
-        | Delta::Revised { revision: Revision::Edited(_) | Revision::Current(_), .. } => true,
+        | Delta::Revised { revision: Revision::Edited(_) | Revision::Current(_) | Revision::Replaced(_), .. } => true,
         Delta::Message { message, .. } => message.deleted || message.details().edited_ms != 0,
         // After a revision, the summary replaces the copy of the newest message.
         Delta::Conversation(summary) | Delta::Opened(summary) => {
@@ -173,6 +180,7 @@ pub(super) fn erases_text(delta: &Delta) -> bool {
         | Delta::Cursor { .. }
         | Delta::Queued(_)
         | Delta::WriteState { .. }
+        | Delta::Dropped { .. }
         | Delta::Draft { .. }
         | Delta::Link(_)
         | Delta::Upload(_)

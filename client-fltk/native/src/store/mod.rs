@@ -196,9 +196,10 @@ impl Storage for Store {
     async fn persist(&mut self, batch: Batch<'_>) -> Result<(), StoreError> {
         for part in kv::parts(batch) {
             let transaction = self.connection.transaction()?;
+            let erases_text = part.erases_text(&Rows(&transaction)).await?;
             part.write(&Rows(&transaction)).await?;
             transaction.commit()?;
-            if part.erases_text() {
+            if erases_text {
                 erase_log(&self.connection)?;
             }
         }

@@ -2,11 +2,12 @@
 
 use std::assert_matches;
 
-use client_core::model::{MessageSource, Record, Revision, WriteState};
+use client_core::model::{MessageSource, Outgoing, Record, Revision, Target, Write, WriteState};
 use client_core::store::suite::{self, Subject, Versioned};
 use client_core::store::{Contents, block_on};
 use tempfile::TempDir;
 use wire::v2::event::OwnedEdited;
+use wire::v2::{Request, request};
 
 use super::*;
 
@@ -120,6 +121,7 @@ fn deleted_and_edited_text_leaves_the_files_of_an_open_database() {
     for change in [
         Delta::Deleted { conversation: 3, number: 1 },
         Delta::Revised { conversation: 3, revision: Revision::Edited(edited) },
+        Delta::Revised { conversation: 3, revision: Revision::Replaced(1) },
         Delta::Cleared { conversation: 3, upto: 1 },
         Delta::RoomRemoved { conversation: 3 },
     ] {
@@ -149,6 +151,20 @@ fn deleted_text_leaves_no_copy_in_pages_that_it_has_moved_through() {
         for number in numbers {
             assert!(!has_on_disk(&db, &format!("secret{number}.")), "{number}");
         }
+    }
+}
+
+#[test]
+fn only_a_dropped_write_with_text_truncates_the_log() {
+    let pin = Request::Pin(request::Pin { conversation: 3, pinned: true, seq: 0 });
+    for write in [Write::send(Target::Conversation(3), "secret".into()), Write::new(pin, None)] {
+        let mut db = Db::new();
+        let has_text = matches!(write, Write::Send { .. });
+        db.commit(&[Delta::Queued(Outgoing { key: 1, seq: 0, write, created_ms: 0, state: WriteState::Queued })]);
+        db.commit(&[Delta::Dropped { key: 1 }]);
+        let log = std::fs::metadata(db.directory.path().join(format!("{FILE}-wal"))).unwrap();
+        assert_eq!(log.len() == 0, has_text);
+        assert!(!has_on_disk(&db, "secret"));
     }
 }
 

@@ -14,7 +14,8 @@ use chat_state::message::{Details, Message, References};
 use chat_state::room::{Notice, Webhook};
 use data_encoding::HEXLOWER;
 use node_storage::query::export::{
-    BlobLine, FORMAT_VERSION, FileLine, Line, MemberLine, MessageLine, PersonLine, QuietHoursLine, ROLES, Withheld,
+    AuthorsLine, BlobLine, FORMAT_VERSION, FileLine, Line, MemberLine, MessageLine, PersonLine, QuietHoursLine, ROLES,
+    Withheld,
 };
 use wire::limits::{BLOCKS_PER_USER_MAX, MENTIONS_MAX, VIEW_LIMIT_MAX};
 use wire::v2::admin::Setting;
@@ -194,6 +195,8 @@ impl Reader {
                 require(Setting::MessageDays.accepts(room.days), LineError::OutOfRange { field: "days" })?;
                 let is_known_mode = room.alarm_mode == 0 || AlarmMode::from_number(room.alarm_mode).is_some();
                 require(is_known_mode, LineError::OutOfRange { field: "alarm_mode" })?;
+                let AuthorsLine { name, topic, picture, earlier_name_by, earlier_name: _ } = room.authors;
+                self.require_people_or_nobody([name, topic, picture, earlier_name_by])?;
                 self.data.add_room(room);
                 Ok(())
             }

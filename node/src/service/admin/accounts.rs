@@ -47,6 +47,11 @@ impl Operator<'_> {
         }
     }
 
+    pub(super) async fn deleted_person(&self, name: String) -> Result<Option<Person>, OperatorError> {
+        let found = self.query(move |reader| reader.deleted_person(name.trim_prefix('@'))).await?;
+        Ok(found.map(|person| render::person(&person).to_twin()))
+    }
+
     async fn account_named(&self, name: &str) -> Result<Account, OperatorError> {
         let wanted = name.to_owned();
         let now_ms = self.backend.cluster.now_ms();

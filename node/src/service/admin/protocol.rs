@@ -76,6 +76,11 @@ pub enum Action {
         /// User name of the account.
         account: String,
     },
+    /// Returns the person whose account had this name when it was deleted; `null` if there is none, or a live account has it.
+    FindDeletedAccount {
+        /// Former user name of the account.
+        account: String,
+    },
     /// Creates an account. The answer is a bot's token or a person's reset link, or `null` if the operator chose a password.
     AddAccount(NewAccount),
     /// Promotes, demotes, suspends or deletes an account.

@@ -349,6 +349,7 @@ mod tests {
             forwarded: true,
             pinned: true,
             replies: big,
+            imported: true,
         };
         let summary = Conversation {
             conversation: big,

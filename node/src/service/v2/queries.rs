@@ -147,10 +147,13 @@ pub(super) async fn run<C: Cluster>(
                 let people = found.collect::<Result<Vec<_>, QueryError>>()?;
                 Ok(requester.reply(Reply::Users(render::people(&people, people.len() as u64, stale))))
             }
-            QueryJob::Revisions(request::Revisions { conversation, after, limit }) => {
+            QueryJob::Revisions(request::Revisions { conversation, after, limit, former }) => {
                 let found = requester.form.most_that_fit(
                     at_most(limit, MESSAGES_PER_REPLY_MAX),
-                    |count| reader.revisions(user, conversation, after, count),
+                    |count| match former {
+                        true => reader.erasures(user, conversation, after, count),
+                        false => reader.revisions(user, conversation, after, count),
+                    },
                     |found| Some(Reply::Revisions(render::revisions(found.as_ref()?, device, stale))),
                 )?;
                 let done =

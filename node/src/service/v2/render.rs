@@ -1,5 +1,6 @@
 //! Conversion of rows into messages of the protocol, which borrow their texts from the rows.
 
+use chat_state::features::import::IMPORTER;
 use chat_state::file;
 use chat_state::message::{Details, Message, References};
 use chat_state::room::RoomState;
@@ -87,7 +88,8 @@ pub(super) fn members(page: &MemberPage, stale: bool) -> Members<'_> {
 pub(super) fn revisions(found: &revisions::Revisions, device: u64, stale: bool) -> Revisions<'_> {
     let deleted = found.deleted.iter().map(deleted).collect();
     let messages = messages(&found.messages, device);
-    Revisions { deleted, messages, cursor: found.cursor, more: found.more, stale }
+    let &revisions::Revisions { cursor, more, cleared, is_gone: gone, .. } = found;
+    Revisions { deleted, messages, cursor, more, stale, edited: found.edited.clone(), cleared, gone }
 }
 
 pub(super) fn found(found: &search::Found, device: u64, stale: bool) -> Found<'_> {
@@ -150,7 +152,7 @@ pub(super) fn account(profile: &Profile, stale: bool) -> Account<'_> {
     }
 }
 
-pub(super) fn person(person: &people::Person) -> Person<'_> {
+pub(in crate::service) fn person(person: &people::Person) -> Person<'_> {
     Person {
         user: person.user,
         username: &person.username,
@@ -290,6 +292,7 @@ pub(super) fn message(message: &Message, receiver: u64) -> item::Message<'_> {
         forwarded,
         pinned,
         replies,
+        imported: device == IMPORTER.device,
     }
 }
 

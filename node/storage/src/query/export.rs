@@ -14,8 +14,7 @@ use chat_state::admin::{ImportKey, ImportProgress};
 use chat_state::credential::StoredCredential;
 use chat_state::file::{Attachment, Blob, File};
 use chat_state::message::{Details, Message, Reaction, References};
-use chat_state::room::Room;
-use chat_state::room::{Notice, RoomState};
+use chat_state::room::{Authors, Notice, Room, RoomState};
 use data_encoding::{BASE64, HEXLOWER};
 use rusqlite::{Connection, Row, params};
 use wire::limits::VIEW_LIMIT_DEFAULT;
@@ -261,10 +260,22 @@ impl<'c> Export<'c> {
                     days: room.retention.days,
                     alarm_mode: room.alarms.settings.map_or(0, |settings| settings.mode.number()),
                     silent: room.alarms.settings.is_some_and(|settings| settings.is_silent),
+                    authors: self.authors(room.authors),
                 }))?;
             }
         }
         Ok(())
+    }
+
+    fn authors(&self, Authors { name, earlier, topic, picture }: Authors) -> AuthorsLine {
+        let person = |user| number_in(&self.users, user);
+        AuthorsLine {
+            name: person(name.by),
+            topic: person(topic),
+            picture: person(picture),
+            earlier_name_by: earlier.as_ref().map_or(0, |earlier| person(earlier.naming.by)),
+            earlier_name: earlier.map(|earlier| earlier.name).unwrap_or_default(),
+        }
     }
 
     fn webhooks(&self, emit: Emit<'_>) -> Result<(), ExportError> {

@@ -78,6 +78,15 @@ impl StateReader {
         Ok(rows::user(&self.connection, user)?.map(|account| (user, account.name)))
     }
 
+    /// The account that was deleted last among those with exactly this user name. `None` if the name finds a live account.
+    pub fn deleted_person(&self, username: &str) -> Result<Option<Person>, QueryError> {
+        if self.found(username)?.is_some() {
+            return Ok(None);
+        }
+        let query = "SELECT id FROM users WHERE name = ?1 AND deleted_ms IS NOT NULL ORDER BY deleted_ms DESC LIMIT 1";
+        self.find_one(query, [username], |row| rows::u64_at(row, 0))?.map_or(Ok(None), |user| self.person(user))
+    }
+
     /// The people who match a search, and the number of all matches that were skipped, returned or counted.
     pub fn search(&self, search: &Search) -> Result<(Vec<Person>, u64), QueryError> {
         let mut directory = self.directory.borrow_mut();

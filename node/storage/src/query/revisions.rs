@@ -8,8 +8,8 @@ use wire::v2::item::is_mentioned;
 
 use super::rooms::SCANNED_MAX;
 use super::{QueryError, StateReader};
-use crate::tables::details;
 use crate::tables::rows::{self, Prepared as _, capped, sql, u64_at};
+use crate::tables::{details, rooms};
 
 /// Tombstone of a deleted message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,6 +33,12 @@ pub struct Revisions {
     pub cursor: u64,
     /// Whether there may be more.
     pub more: bool,
+    /// For a former member: numbers of messages whose text was replaced.
+    pub edited: Vec<u64>,
+    /// For a former member: the number up to which its messages have expired or are hidden.
+    pub cleared: u64,
+    /// For a former member: whether the room was deleted.
+    pub is_gone: bool,
 }
 
 impl StateReader {
@@ -70,6 +76,45 @@ impl StateReader {
             }
         }
         Ok(Some(Revisions { cursor: self.last_change()?, ..found }))
+    }
+
+    /// What the devices of a former member must erase from their copy of a room, among the next `count` deletions and edits
+    /// above change number `after`. It reveals no text, and nothing of later messages. `None` unless `user` has left the room.
+    pub fn erasures(&self, user: u64, room: u64, after: u64, count: usize) -> Result<Option<Revisions>, QueryError> {
+        let Some(own) = rooms::membership(&self.connection, room, user)?.filter(|own| !own.role.is_member()) else {
+            return Ok(None);
+        };
+        let mut found = Revisions { cursor: self.last_change()?, ..Revisions::default() };
+        if self.role_in_room(user, room)?.is_none() {
+            return Ok(Some(Revisions { is_gone: true, ..found }));
+        }
+        let query = "SELECT ifnull(max(last), 0) FROM past_memberships WHERE room = ?1 AND user = ?2";
+        let last @ 1.. = self.count(query, [room, user].map(sql))? else { return Ok(None) };
+
+        found.cleared = own.floor.min(last);
+        let mut erased: Vec<(u64, u64, bool)> = self.find_all(
+            "SELECT changed, number, 1 FROM messages
+             WHERE conversation = ?1 AND deleted = 1 AND changed > ?2 AND +number BETWEEN ?3 AND ?4
+             UNION ALL SELECT edited, number, 0 FROM details
+             WHERE conversation = ?1 AND changed > 0 AND changed > ?2 AND +edited > ?2 AND edited_ms <> 0
+                 AND +number BETWEEN ?3 AND ?4
+             ORDER BY 1 LIMIT ?5",
+            [sql(room), capped(after), sql(own.floor + 1), sql(last), count as i64 + 1],
+            |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?, row.get(2)?)),
+        )?;
+        if erased.len() > count {
+            erased.truncate(count);
+            found.cursor = erased.last().map_or(after, |&(changed, ..)| changed);
+            found.more = true;
+        }
+        for (id, number, is_deleted) in erased {
+            if is_deleted {
+                found.deleted.push(Deletion { id, conversation: room, number });
+            } else {
+                found.edited.push(number);
+            }
+        }
+        Ok(Some(found))
     }
 
     /// The first `count` tombstones of a conversation or room above change number `after` and message number `floor`.

@@ -93,6 +93,24 @@ pub(crate) fn compare(rooms: &Rooms, model: &Model) -> Result<()> {
     })
 }
 
+/// Checks that a client which has asked about the rooms that its user has left holds no text that is deleted there.
+pub(crate) fn check_erased(rooms: &Rooms, model: &Model) -> Result<()> {
+    for talk in model.conversations.values().filter(|talk| talk.is_copy_of_former_room()) {
+        let Some(room) = rooms.all.get(&talk.id) else { continue };
+        for held in talk.messages.values().filter(|held| !held.deleted) {
+            let is_deleted = room.message(held.number).is_some_and(|posted| posted.deleted.is_some());
+            ensure!(
+                !room.is_gone() && !is_deleted && held.number > room.row.retention.floor,
+                "deleted means erased: user {} holds {} of room {}, which they have left",
+                model.me(),
+                held.number,
+                talk.id
+            );
+        }
+    }
+    Ok(())
+}
+
 /// Compares the unread counts and mentions of a client at rest, and the previews in its list.
 pub(crate) fn compare_list(rooms: &Rooms, model: &Model) -> Result<()> {
     let me = model.me();

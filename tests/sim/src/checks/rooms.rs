@@ -76,6 +76,12 @@ impl RoomHistory {
         })
     }
 
+    /// Whether a membership of `user` has ended at some time.
+    pub(crate) fn has_ever_left(&self, user: u64) -> bool {
+        let all = self.memberships.get(&user).map_or(&[][..], Vec::as_slice);
+        all.array_windows().any(|[(_, before), (_, after)]| before.role.is_member() && !after.role.is_member())
+    }
+
     /// Whether `user` is a person who may inherit this room if it has or had alarms.
     pub(super) fn may_inherit_alarms(&self, user: u64, people: &People) -> bool {
         let role = self.membership(user).role;

@@ -34,7 +34,7 @@ impl<'a> Viewer<'a> {
             Reply::Messages(page) => page.messages.iter().try_for_each(|message| self.message(message, page.cursor)),
             Reply::Revisions(page) => {
                 page.messages.iter().try_for_each(|message| self.message(message, page.cursor))?;
-                page.deleted.iter().try_for_each(|deleted| self.deleted(deleted))
+                page.deleted.iter().try_for_each(|deleted| self.deleted(deleted).or_else(|_| self.erasure(deleted)))
             }
             Reply::Found(found) => {
                 // A reply has no change number, but it is no older than any of its hits.
@@ -98,6 +98,20 @@ impl<'a> Viewer<'a> {
         ensure!(
             room.could_see(self.user, number, deleted, u64::MAX),
             "a room reveals only what a member may see: {} has the deletion of {number} of {id}",
+            self.user
+        );
+        Ok(())
+    }
+
+    /// Checks the news for a former member that a message from their time was deleted.
+    fn erasure(self, &Deleted { id, conversation, number }: &Deleted) -> Result<()> {
+        let Some(room) = self.room(conversation)? else { return Ok(()) };
+        let is_deleted = room.message(number).is_some_and(|posted| posted.deleted == Some(id));
+        ensure!(is_deleted, "numbers are dense: nobody has deleted {number} of {conversation} at {id}");
+        let sent = self.rooms.versions.of((conversation, number)).next().map_or(0, |(first, _)| first.since);
+        ensure!(
+            room.could_see(self.user, number, sent, u64::MAX) && room.has_ever_left(self.user),
+            "a room reveals only what a member may see: {} has the deletion of {number} of {conversation}",
             self.user
         );
         Ok(())

@@ -563,7 +563,28 @@ fn removal_keeps_stored_and_refused_messages_readable() {
     );
     client.command(history(0, 50));
     assert_matches!(client.answers.pop(), Some(Ok(Answer::Messages { messages, more: false, .. })) if messages.len() == 1);
+    client.answer("revisions", "revisions", json!({"cursor": 102}));
     client.assert_quiet();
+}
+
+#[test]
+fn copy_of_a_room_that_was_left_loses_what_is_deleted_there() {
+    let mut client = Client::in_room(json!({}));
+    for number in 1..=4 {
+        client.push(json!({"message": message(number, 100 + number)}));
+    }
+    client.update(105, json!({"conversation": ROOM, "role": 2}));
+    client.answer("revisions", "revisions", json!({"deleted": [deleted(4, 106)], "cursor": 106, "more": true}));
+    let asked = client.answer("revisions", "revisions", json!({"cleared": 1, "edited": [3], "cursor": 110}));
+    assert_eq!(asked, json!({"conversation": ROOM, "after": 106, "former": true}));
+    assert_eq!((client.shown(), Vec::from_iter(client.room().gaps())), (vec![2], vec![(3, 3)]));
+    client.assert_quiet();
+
+    client.disconnect();
+    client.connect();
+    client.answer("sync", "changes", json!({"cursor": 120}));
+    client.answer("revisions", "revisions", json!({"gone": true, "cursor": 120}));
+    assert!(client.model.is_empty());
 }
 
 #[test]

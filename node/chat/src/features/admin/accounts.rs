@@ -38,7 +38,7 @@ pub enum Administer {
         /// Whether the account is suspended afterwards.
         suspended: bool,
     },
-    /// Deletes an account.
+    /// Deletes an account. One that is deleted already can still be erased.
     Delete {
         /// Id of the account.
         user: u64,
@@ -73,10 +73,14 @@ impl Op for Administer {
             Administer::SetAdmin { user, admin } => set_admin(state, at, user, admin)?,
             Administer::SetSuspended { user, suspended } => set_suspended(state, at, user, suspended)?,
             Administer::Delete { user, with_messages } => {
-                require_other_admin(state, user)?;
-                target(state, at, user)?;
-                require_password_in_0_1(state, at)?;
-                accounts::delete(state, at, user)?;
+                // Somebody can delete their own account, and ask for its erasure later.
+                let is_deleted = state.user(user)?.is_some_and(|account| !account.live);
+                if !(is_deleted && with_messages && at.has_0_3_rules()) {
+                    require_other_admin(state, user)?;
+                    target(state, at, user)?;
+                    require_password_in_0_1(state, at)?;
+                    accounts::delete(state, at, user)?;
+                }
                 for sender in [user].into_iter().chain(state.webhooks(WebhookFilter::EverMadeBy(user))?) {
                     change_flags(state, sender, |flags| flags.erasing |= with_messages)?;
                 }

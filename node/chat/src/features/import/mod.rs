@@ -11,6 +11,7 @@
 //! until [`Item::Publish`], and an account has no password until [`Item::Activate`]. The importer sends those last.
 
 mod alarms;
+pub mod authors;
 pub mod incremental;
 pub mod late;
 pub mod reports;
@@ -64,6 +65,9 @@ pub const COUNT_MAX: u64 = 1 << 24;
 
 /// Latest time that an import may hold, in milliseconds since 1970: the end of the year 9999.
 pub const TIME_MS_MAX: u64 = 253_402_300_799_999;
+
+/// Stands for the writer of imported messages. Ids of devices and nodes are random, so none has this one.
+pub const IMPORTER: Writer = Writer { device: u64::MAX, epoch: 0 };
 
 /// Applies a batch of the items of an import.
 ///
@@ -302,6 +306,8 @@ pub enum Item<'a> {
         /// The picture.
         jpeg: &'a [u8],
     },
+    /// Says who has chosen a room's name, topic and picture. It follows the blocks and the members.
+    RoomAuthors(#[serde(borrow)] authors::RoomAuthors<'a>),
 }
 
 /// Content of [`Item::Member`].
@@ -445,6 +451,7 @@ impl Item<'_> {
             Item::Report(ref report) => report.validate(),
             Item::Alarm { alarm, .. } => alarm.time_ms.max(alarm.end.map_or(0, |end| end.time_ms)) <= TIME_MS_MAX,
             Item::LateFiles(ref late) => late.validate(),
+            Item::RoomAuthors(authors) => authors.validate(),
             Item::Profile { jpeg, status, .. } => jpeg.len() <= AVATAR_BYTES_MAX && profiles::is_valid_status(status),
             Item::RoomPicture { jpeg, .. } | Item::LatePicture { jpeg, .. } => jpeg.len() <= AVATAR_BYTES_MAX,
             Item::Block { person, blocked } => person != blocked,
@@ -628,6 +635,7 @@ impl<S: State> Importer<'_, S> {
             }
             Item::Alarm { conversation, alarm, is_latest } => self.add_alarm(conversation, alarm, is_latest),
             Item::LateFiles(ref late) => self.attach_late(late),
+            Item::RoomAuthors(authors) => self.set_authors(authors),
             Item::LatePicture { user, jpeg } => self.set_late_picture(user, jpeg),
             Item::RoomPicture { conversation, jpeg } => {
                 let id = self.conversation_id(conversation)?;
@@ -805,7 +813,7 @@ impl<S: State> Importer<'_, S> {
         self.store_files(&mut files, hashes, sender, time_ms)?;
         // No device has written it, so none may take it for its own write.
         let id = change_number(self.state);
-        let writer = Writer { device: 0, epoch: 0 };
+        let writer = if self.at.has_0_3_rules() { IMPORTER } else { Writer { device: 0, epoch: 0 } };
         let seq = 0;
         let references = &References { reply_to, mentions, files, forwarded };
         self.write(&Change::MessageAdded { id, conversation, number, sender, time_ms, text, writer, seq, references })?;

@@ -45,6 +45,32 @@ async fn removed_member_learns_nothing_after_the_removal() {
 }
 
 #[tokio::test]
+async fn former_member_learns_which_of_its_messages_to_erase() {
+    let (mut node, [ann, bob]) = Node::with_users(["ann", "bob"]).await;
+    let room = node.create(ann, json!({"name": "team"}), &[bob]).await;
+    let deleted = node.post(ann, room, "deleted").await;
+    let edited = node.post(ann, room, "edited").await;
+    let liked = node.post(ann, room, "liked").await;
+    node.set_role(ann, room, &[bob], Role::Banned).await;
+    let later = node.post(ann, room, "later").await;
+    node.delete(ann, room, &[deleted, later]).await;
+    node.write(ann, "edit", json!({"conversation": room, "number": edited, "text": "secret"})).await;
+    for number in [edited, liked] {
+        node.write(ann, "react", json!({"conversation": room, "number": number, "emoji": "👍", "on": true})).await;
+    }
+
+    let first = node.get(bob, "revisions", json!({"conversation": room, "former": true, "limit": 1})).await;
+    assert_eq!((deletions(&first), &first["more"]), (vec![deleted], &json!(true)));
+    let second =
+        node.get(bob, "revisions", json!({"conversation": room, "former": true, "after": first["cursor"]})).await;
+    assert_eq!((deletions(&second), &second["edited"]), (vec![], &json!([edited])));
+    assert!(!second.to_string().contains("secret"), "{second}");
+
+    node.configure(ann, room, json!({"gone": true})).await;
+    assert_eq!(node.get(bob, "revisions", json!({"conversation": room, "former": true})).await["gone"], true);
+}
+
+#[tokio::test]
 async fn outsider_cannot_tell_a_private_room_from_none() {
     let (mut node, [ann, eve]) = Node::with_users(["ann", "eve"]).await;
     let room = node.create(ann, json!({"name": "secret name", "history": true}), &[]).await;
@@ -56,6 +82,7 @@ async fn outsider_cannot_tell_a_private_room_from_none() {
         ("history", json!({}), false),
         ("next", json!({}), false),
         ("revisions", json!({}), false),
+        ("revisions", json!({"former": true}), false),
         ("members", json!({}), false),
         ("mentions", json!({"text": "@ann"}), false),
         ("typing", json!({"on": true}), false),

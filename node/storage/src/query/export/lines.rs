@@ -274,6 +274,25 @@ pub struct RoomLine {
     pub alarm_mode: u64,
     #[serde(skip_serializing_if = "is_default")]
     pub silent: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub authors: AuthorsLine,
+}
+
+/// The people who have chosen what members see of a room; 0 where that is not known.
+#[derive(Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[expect(missing_docs, reason = "the fields are specified with the format")]
+pub struct AuthorsLine {
+    #[serde(skip_serializing_if = "is_default")]
+    pub name: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub topic: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub picture: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub earlier_name: String,
+    #[serde(skip_serializing_if = "is_default")]
+    pub earlier_name_by: u64,
 }
 
 /// The relation of a person to a conversation or room.

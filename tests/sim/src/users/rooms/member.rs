@@ -49,6 +49,9 @@ pub(super) fn visit(index: usize, address: SocketAddr, rng: &mut Rng) -> Result<
         if member.late.is_empty() {
             member.pull_revisions()?;
         }
+        if rng.u8(..8) == 0 {
+            member.pull_erasures()?;
+        }
         if rng.u8(..4) == 0 {
             member.race_with_a_deletion(rng)?;
         } else {
@@ -68,7 +71,9 @@ pub(super) fn catch_up(index: usize, address: SocketAddr) -> Result<()> {
     member.deliver_all_but(0);
     let ids: Vec<u64> = watch::rooms().of(member.session.user).map(|(id, _)| id).collect();
     ids.iter().try_for_each(|&id| member.recount(id))?;
+    member.pull_erasures()?;
     caches::compare(&watch::rooms(), &lock(member.model))?;
+    caches::check_erased(&watch::rooms(), &lock(member.model))?;
     caches::compare_list(&watch::rooms(), &lock(member.model))?;
     roll_calls::audit(&mut member.session)?;
     ids.iter().try_for_each(|&id| member.audit(id))
@@ -178,13 +183,36 @@ impl Member {
 
     fn ask_revisions(&mut self, conversation: u64) -> Result<()> {
         let Some(after) = known(self.model, conversation) else { return Ok(()) };
-        let revisions = Request::Revisions(Revisions { conversation, after, limit: 0 });
+        let revisions = Request::Revisions(Revisions { conversation, after, limit: 0, former: false });
         let deltas = self.session.ask(revisions, |reply| match reply {
             Reply::Revisions(page) => Ok(Some(delta::of_revisions(conversation, after, &page))),
             Reply::Error(error) if error.code == Code::NoSuchConversation => Ok(None),
             other => bail!("to revisions: {other:?}"),
         })?;
         self.late.extend(deltas.map(|deltas| (conversation, deltas)));
+        Ok(())
+    }
+
+    /// Erases from the copies of the rooms that the user has left whatever the node names.
+    fn pull_erasures(&mut self) -> Result<()> {
+        let copies = lock(self.model).conversations.clone();
+        for copy in copies.values().filter(|it| it.is_copy_of_former_room()) {
+            let conversation = copy.id;
+            let mut next = Some(copy.revisions.known);
+            while let Some(after) = next.take() {
+                let erasures = Request::Revisions(Revisions { conversation, after, limit: 3, former: true });
+                let deltas = self.session.ask(erasures, |reply| match reply {
+                    Reply::Revisions(page) => {
+                        next = page.more.then_some(page.cursor);
+                        Ok(delta::of_erasures(conversation, &page))
+                    }
+                    Reply::Error(error) if error.code == Code::NoSuchConversation => Ok(Vec::new()),
+                    other => bail!("to revisions of a former member: {other:?}"),
+                })?;
+                count("erasures for former members", deltas.len());
+                apply(self.model, &deltas);
+            }
+        }
         Ok(())
     }
 

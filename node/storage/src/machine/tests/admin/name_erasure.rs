@@ -71,6 +71,15 @@ fn account_that_is_deleted_without_its_messages_keeps_its_names() {
 }
 
 #[test]
+fn deleted_account_can_be_erased_later() {
+    let (mut f, user, _) = with_traces(CLUSTER_VERSION);
+    f.operate(op(Administer::Delete { user, with_messages: false }));
+    f.operate(op(Administer::Delete { user, with_messages: true }));
+    assert_eq!(traces(&mut f), [""; 0]);
+    assert_eq!(f.reader().account_to_erase().unwrap(), Some(user));
+}
+
+#[test]
 fn erased_names_stay_reserved_like_deleted_ones() {
     let (mut f, user, _) = with_traces(CLUSTER_VERSION);
     f.operate(op(Administer::Delete { user, with_messages: true }));
