@@ -68,7 +68,7 @@ pub(super) fn parse(body: &[u8]) -> Result<Body, BodyError> {
     if body.contains('\0') {
         return Err(BodyError::Binary);
     }
-    Ok(json!({"message": secrets::hide_in_form(body)}).into())
+    Ok(json!({"message": secrets::hide_in_text(body)}).into())
 }
 
 /// Parses what may be JSON or plain text. Returns `None` for plain text, and an error only for a malformed JSON object.
@@ -163,9 +163,14 @@ impl Form {
             start += piece.len() + 1;
         }
 
-        for field in fields.iter_mut().filter(|field| !is_unencoded(&field.value)) {
-            let spaced = field.value.replace('+', " ");
-            field.value = percent_encoding::percent_decode_str(&spaced).decode_utf8_lossy().into_owned();
+        for field in &mut fields {
+            if !is_unencoded(&field.value) {
+                let spaced = field.value.replace('+', " ");
+                field.value = percent_encoding::percent_decode_str(&spaced).decode_utf8_lossy().into_owned();
+            } else if !field.value.starts_with(['{', '[']) {
+                // Such a text has taken in the fields that were not recognised.
+                field.value = secrets::hide_in_text(&field.value);
+            }
         }
         fields.iter().any(|field| is_content_key(&field.name)).then_some(Form { fields, files: Vec::new() })
     }
@@ -234,7 +239,7 @@ fn parse_leniently(json: &str) -> serde_json::Result<Body> {
     let compact = json.replace(' ', "").replace('\'', "\"");
     let has_text_field = MESSAGE_KEYS.iter().chain(&["text"]).any(|key| compact.contains(&format!("{key}\":\"")));
     if has_text_field && json.ends_with('}') {
-        return Ok(json!({"text": secrets::hide_in_json(json), "mrkdwn": false}).into());
+        return Ok(json!({"text": secrets::hide_in_text(json), "mrkdwn": false}).into());
     }
     Err(error)
 }

@@ -27,21 +27,17 @@ pub(super) fn is_secret(key: &str) -> bool {
     })
 }
 
-/// Replaces the value of each secret key in JSON, at any depth. In malformed JSON, it replaces only strings, because the end
-/// of any other value cannot be found.
+/// Replaces the value of each secret key in valid JSON, at any depth.
 pub(super) fn hide_in_json(json: &str) -> String {
-    let is_valid = serde_json::from_str::<IgnoredAny>(json).is_ok();
-    let quotes = if is_valid { &['"'][..] } else { &['"', '\''] };
     let mut shown = String::with_capacity(json.len());
     let mut rest = json;
-    while let Some((text, after_quote)) = rest.split_once(quotes) {
-        shown.push_str(&rest[..=text.len()]);
+    while let Some((text, after_quote)) = rest.split_once('"') {
+        shown.extend([text, "\""]);
         rest = after_quote;
         // After a backslash, the quote is a part of a string.
         if let Some(value) = after_quote.trim_start().strip_prefix(':').map(str::trim_start)
             && !text.ends_with('\\')
             && is_secret(text)
-            && (is_valid || value.starts_with(quotes))
             && let Some(after_value) = skip_secret(value)
         {
             shown.extend([": \"", HIDDEN, "\""]);
@@ -51,24 +47,67 @@ pub(super) fn hide_in_json(json: &str) -> String {
     shown + rest
 }
 
-/// What follows the JSON value at the start of `json`. `None` if that value is malformed, or only says whether there is a secret.
+/// What follows the JSON value at the start of `json`. `None` if that value is malformed, or is no secret.
 fn skip_secret(json: &str) -> Option<&str> {
-    if ["true", "false", "null", "\"\""].iter().any(|harmless| json.starts_with(harmless)) {
+    if is_harmless(json) {
         return None;
-    }
-    if let Some(quoted) = json.strip_prefix('\'') {
-        return quoted.split_once('\'').map(|(_, rest)| rest);
     }
     let mut values = Deserializer::from_str(json).into_iter::<IgnoredAny>();
     values.next()?.ok()?;
     Some(&json[values.byte_offset()..])
 }
 
-/// Replaces the value of each secret field, if `text` is a form such as `host=db1&token=abc`.
-pub(super) fn hide_in_form(text: &str) -> String {
-    let hide = |field: &str| match field.split_once('=') {
-        Some((name, _)) if !name.contains(char::is_whitespace) && is_secret(name) => format!("{name}={HIDDEN}"),
-        _ => field.to_owned(),
-    };
-    if text.contains('\n') { text.to_owned() } else { Vec::from_iter(text.split('&').map(hide)).join("&") }
+/// Whether the value at the start of a text only says whether there is a secret.
+fn is_harmless(value: &str) -> bool {
+    ["true", "false", "null", "\"\""].iter().any(|harmless| value.starts_with(harmless))
+}
+
+/// Replaces the secrets in a text that only resembles JSON or a form, such as `{token: abc}` or `host=db1;token=abc`.
+/// Prose such as "the password: see the safe" stays, because no separator of fields precedes its word.
+pub(super) fn hide_in_text(text: &str) -> String {
+    let mut shown = String::with_capacity(text.len());
+    let mut rest = text;
+    let mut is_in_object = false;
+    while let Some(at) = rest.find([':', '=']) {
+        let (before, value) = rest.split_at(at + 1);
+        is_in_object |= before.contains('{');
+        let field_start = before.rfind(['{', ',', '&', ';']).map(|separator| separator + 1);
+        let field_start = field_start.or(shown.is_empty().then_some(0));
+        let key = field_start.map(|start| before[start..at].trim().trim_matches(['"', '\'', '\\']));
+        let is_field = is_in_object || before.ends_with('=');
+        shown.push_str(before);
+        rest = value;
+
+        let value = value.trim_start();
+        if is_field
+            && key.is_some_and(|key| !key.contains(char::is_whitespace) && is_secret(key))
+            && !is_harmless(value)
+        {
+            shown.push_str(HIDDEN);
+            rest = if is_in_object { after_member(value) } else { value.find('&').map_or("", |end| &value[end..]) };
+        }
+    }
+    shown + rest
+}
+
+/// What follows the value of a member of a malformed object. If its end cannot be told, nothing does.
+fn after_member(value: &str) -> &str {
+    let is_quoted = value.trim_start_matches(['b', '\\']).starts_with(['"', '\'']);
+    let mut depth = 0_usize;
+    let mut quotes = 0;
+    let mut previous = ' ';
+    for (at, character) in value.char_indices() {
+        let is_complete = if is_quoted { quotes >= 2 && matches!(previous, '"' | '\'') } else { depth == 0 };
+        match character {
+            ',' | '}' | ']' if is_complete => return &value[at..],
+            '"' | '\'' => quotes += 1,
+            '{' | '[' => depth += 1,
+            '}' | ']' => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+        if !character.is_whitespace() {
+            previous = character;
+        }
+    }
+    ""
 }

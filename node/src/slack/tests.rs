@@ -398,7 +398,17 @@ fn secrets_of_the_sender_are_never_shown() {
         "host=db1&api_key=s3cr3t",
         "message=db1 is full&password=s3cr3t",
         "text=db1 is full&api_key=s3cr3t s3cr3t",
-        "{'text': 'db1's disk is full', 'token':'s3cr3t'}",
+        r"{'text': 'db1's disk is full', 'token':'a\'s3cr3t'}",
+        r#"{"message": "db1", "token": s3cr3t}"#,
+        r#"'{"message": "db1", "token": "s3cr3t"}'"#,
+        "{message: db1 is full, token: s3cr3t}",
+        "[{'token': b's3cr3t, s3cr3t', 'message': 'db1'}]",
+        r#"data={"message":"db1","token":"s3cr3t"}"#,
+        r#"{"secret": ["s3cr3t", {"a": 1, "b": "s3cr3t"}], "message": "a "db1" c"}"#,
+        r#"{"message": "db1 said "hi"", "password": "ab"s3cr3t"}"#,
+        "message=db1 is full& token=s3cr3t",
+        "message=db1 is full;token=s3cr3t",
+        r#"{"message": "db1", "data": "{\"token\":\"s3cr3t\"}"}"#,
         &too_long_to_indent,
     ] {
         let text = posted(body);
@@ -411,6 +421,7 @@ fn what_only_resembles_a_secret_is_shown() {
     let body = r#"{"token_count": 5, "bypass": "on", "has_password": true, "note": "a \"token\": 1", "key": "LAB-7"}"#;
     assert!(!posted(body).contains("[hidden]"));
     assert_eq!(posted("the new password=short"), "the new password=short");
+    assert_eq!(posted("login failed, password: expired"), "login failed, password: expired");
 }
 
 #[test]

@@ -196,7 +196,7 @@ fn add_other_keys(message: &mut Message<'_>, payload: &Value) {
         if value.is_object() || value.is_array() {
             nested.insert(key.to_owned(), value.clone());
         } else {
-            message.field(key, &scalar_text(value));
+            message.field(key, &secrets::hide_in_text(&scalar_text(value)));
         }
     }
     if !nested.is_empty() {
