@@ -96,12 +96,12 @@ pub enum BootstrapError {
     /// The default directory holds no member, and that of another working directory does.
     #[error(
         "no cluster was created, because a server with this address has its data in another working directory: start it with \
-         --data-dir {}. If you do want a second cluster here, run `{NODE} init` first",
-        shell_word(&.found.display().to_string())
+         {}. If you do want a second cluster here, run `{NODE} init` first",
+        choice_of_directories(.found)
     )]
     StartedElsewhere {
-        /// The data directory of that server.
-        found: PathBuf,
+        /// The data directories of all such servers.
+        found: Vec<PathBuf>,
     },
     /// A new cluster would get a backup passphrase that is easy to guess.
     #[error("no cluster was created, because of {}: {}", .file.display(), weak_passphrase::REFUSAL)]
@@ -179,6 +179,13 @@ pub enum BootstrapError {
     /// Joining failed permanently, so a retry would not help.
     #[error(transparent)]
     Join(#[from] JoinError),
+}
+
+fn choice_of_directories(found: &[PathBuf]) -> String {
+    let flags = found.iter().map(|directory| format!("--data-dir {}", shell_word(&directory.display().to_string())));
+    let advice =
+        if found.len() > 1 { ", whichever was last in use; after a restore, that is the restored one" } else { "" };
+    Vec::from_iter(flags).join(" or ") + advice
 }
 
 /// This node was removed from its cluster.
@@ -352,7 +359,8 @@ pub async fn bootstrap_or_join(
         }
         if config.first_run
             && config.data_dir == Path::new(DATA_DIR_DEFAULT)
-            && let Some(found) = second_cluster::started_elsewhere(&address_of_first(config, listen))
+            && let found = second_cluster::started_elsewhere(&address_of_first(config, listen))
+            && !found.is_empty()
         {
             return Err(BootstrapError::StartedElsewhere { found });
         }

@@ -4,11 +4,11 @@
 //! peers keep dialling it, and name their cluster in the handshake. Nothing proves that name, so it stops only a cluster that
 //! has little to lose: otherwise anybody could stop a working site.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use std::{env, fmt, fs};
+use std::{env, fmt, fs, iter};
 
 use node_base::env::Clock;
 use node_consensus::cluster::export;
@@ -84,19 +84,20 @@ pub async fn detect(
         }
 
         let other = dialled.cluster_id.clone();
-        let found = tokio::task::spawn_blocking(move || search(|_, found| found.cluster_id == dialled.cluster_id))
-            .await
-            .ok()
-            .flatten();
+        let found =
+            tokio::task::spawn_blocking(move || search(|_, found| found.cluster_id == dialled.cluster_id).next())
+                .await
+                .ok()
+                .flatten();
         let directory = std::path::absolute(data).unwrap_or_else(|_| data.to_owned());
         return SecondCluster { other, directory, found };
     }
     std::future::pending().await
 }
 
-/// Finds a stopped server with accounts that has run at this `address` from another working directory. Nobody dials a
+/// Finds the stopped servers with accounts that have run at this `address` from other working directories. Nobody dials a
 /// single server, so this has to be asked before a cluster is created.
-pub(super) fn started_elsewhere(address: &str) -> Option<PathBuf> {
+pub(super) fn started_elsewhere(address: &str) -> Vec<PathBuf> {
     let has_accounts = |directory: &Path| {
         StateReader::open(&directory.join("state.db")).is_ok_and(|state| state.has_accounts().unwrap_or(true))
     };
@@ -104,6 +105,7 @@ pub(super) fn started_elsewhere(address: &str) -> Option<PathBuf> {
     search(|directory, found| {
         directory.ends_with(DATA_DIR_DEFAULT) && found.address == address && has_accounts(directory)
     })
+    .collect()
 }
 
 /// The directories in which an operator has probably started the server before, or below them.
@@ -115,24 +117,27 @@ fn likely_places() -> Vec<PathBuf> {
     [working, above, of_program, env::home_dir(), Some(service::DATA_DIR.into())].into_iter().flatten().collect()
 }
 
-/// Searches breadth first for the data directory of a member that is stopped.
-fn search(is_wanted: impl Fn(&Path, &Identity) -> bool) -> Option<PathBuf> {
+/// Searches breadth first for the data directories of members that are stopped.
+fn search(is_wanted: impl Fn(&Path, &Identity) -> bool) -> impl Iterator<Item = PathBuf> {
     let mut pending = VecDeque::from(likely_places());
-    for _ in 0..SEARCHED_MAX {
+    // Some of those places lie in others.
+    let mut visited = BTreeSet::new();
+    let visit = move || {
         let directory = pending.pop_front()?;
-        match export::identity(&directory) {
-            Ok(found) if found.removed_by.is_none() && !is_in_use(&directory) && is_wanted(&directory, &found) => {
-                return Some(directory);
-            }
-            Ok(_) => continue,
-            Err(_) => {}
+        if !visited.insert(directory.clone()) {
+            return Some(None);
+        }
+        if let Ok(found) = export::identity(&directory) {
+            let is_stopped_member = found.removed_by.is_none() && !is_in_use(&directory);
+            return Some((is_stopped_member && is_wanted(&directory, &found)).then_some(directory));
         }
         let entries = fs::read_dir(&directory).into_iter().flatten().flatten();
         let subdirectories = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
         let room = SEARCHED_MAX.saturating_sub(pending.len());
         pending.extend(subdirectories.map(|entry| entry.path()).take(room));
-    }
-    None
+        Some(None)
+    };
+    iter::from_fn(visit).take(SEARCHED_MAX).flatten()
 }
 
 /// Whether a server runs in a data directory. It is then another member on this machine.
