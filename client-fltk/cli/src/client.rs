@@ -234,13 +234,19 @@ impl Client {
     }
 
     /// Connects as [`Client::connect`] does. If the data on disk `is_enough`, a missing server or login is no error,
-    /// and its reason is returned after [`OFFLINE_FALLBACK_TIMEOUT`] at most.
+    /// and its reason is returned. A server must then be reached within [`OFFLINE_FALLBACK_TIMEOUT`].
     pub(crate) fn connect_unless(&mut self, is_enough: bool) -> Result<Option<String>, CliError> {
         let timeout = self.timeout;
         if is_enough {
             self.timeout = timeout.min(OFFLINE_FALLBACK_TIMEOUT);
         }
-        let connected = self.connect();
+        let mut connected = self.connect();
+        let time_left = timeout.saturating_sub(self.timeout);
+        // On a slow link, the handshakes alone take that long.
+        if matches!(connected, Err(CliError::Unreachable(_))) && self.has_reached_a_server() && !time_left.is_zero() {
+            self.timeout = time_left;
+            connected = self.connect();
+        }
         self.timeout = timeout;
         match connected {
             Ok(()) => Ok(None),
@@ -249,6 +255,12 @@ impl Client {
             }
             Err(stop) => Err(stop),
         }
+    }
+
+    fn has_reached_a_server(&self) -> bool {
+        let link = &self.model.link;
+        link.state == LinkState::Online
+            || matches!(&link.state, LinkState::Connecting { address } if *address == link.address)
     }
 
     /// Connects, or warns that local data is shown. That data is available even without a login.

@@ -11,6 +11,7 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 use client_core::model::{Model, RoomSettings, is_orphaned};
+use client_core::secret::hex_sha256;
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
 use wire::names::found_by;
@@ -24,7 +25,7 @@ use crate::who::{self, no_such_room, only_room, rooms_matching};
 /// another program cannot write there.
 const FILE_NAME: &str = "room-names.json";
 
-/// The content of the file. Both maps lead from a name, as [`found_by`] folds it, to the id of a room.
+/// The content of the file. Both maps lead from the [`key`] of a name to the id of a room.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 struct Remembered {
     /// Id of the account that the names belong to.
@@ -80,7 +81,7 @@ impl RoomNames {
 
         let mut by_name = BTreeMap::<String, Vec<u64>>::new();
         for (id, name) in &self.observed {
-            by_name.entry(found_by(name)).or_default().push(*id);
+            by_name.entry(key(name)).or_default().push(*id);
         }
         self.update(|remembered| {
             remembered.seen.retain(|name, id| by_name.get(name).is_some_and(|rooms| rooms.contains(id)));
@@ -97,7 +98,7 @@ impl RoomNames {
     /// Rooms that the user has left do count. Otherwise their names would silently pass to other users' rooms.
     pub(crate) fn own_room(&self, model: &Model, name: &str) -> Result<u64, CliError> {
         let matching = rooms_matching(name, live_rooms(model));
-        let first_seen = self.load().seen.get(&found_by(name)).copied();
+        let first_seen = self.load().seen.get(&key(name)).copied();
         if let Some(id) = self.choose(name, &matching, first_seen)? {
             return Ok(id);
         }
@@ -113,7 +114,7 @@ impl RoomNames {
     pub(crate) fn alarm_room(&self, model: &Model, name: &str) -> Result<u64, CliError> {
         let alarm_rooms = live_rooms(model).filter(|(_, room)| room.alarm_mode != 0);
         let [(id, _)] = rooms_matching(name, alarm_rooms)[..] else { return self.own_room(model, name) };
-        self.update(|remembered| _ = remembered.used.entry(found_by(name)).or_insert(id));
+        self.update(|remembered| _ = remembered.used.entry(key(name)).or_insert(id));
         Ok(id)
     }
 
@@ -134,7 +135,7 @@ impl RoomNames {
     ) -> Result<Option<u64>, CliError> {
         let ids = Vec::from_iter(matching.iter().map(|(id, _)| *id));
         let Some(&first) = ids.first() else { return Ok(None) };
-        let used = self.load().used.get(&found_by(name)).copied();
+        let used = self.load().used.get(&key(name)).copied();
         // Following a room to its new name would be unsafe, because ids are reused after a restore.
         if let Some(used) = used.filter(|used| !ids.contains(used)) {
             return Err(replaced(name, used, first));
@@ -154,7 +155,7 @@ impl RoomNames {
 
     /// The room that commands have used by this name, if the user is still in it and it still has the name.
     pub(crate) fn in_use(&self, model: &Model, name: &str) -> Option<u64> {
-        let id = *self.load().used.get(&found_by(name))?;
+        let id = *self.load().used.get(&key(name))?;
         let room = model.room(id).filter(|room| room.role.is_member())?;
         who::is_match(name, id, &room.settings).then_some(id)
     }
@@ -172,7 +173,7 @@ impl RoomNames {
 
     /// Lets `name` mean the room `id` from now on.
     pub(crate) fn prefer(&self, name: &str, id: u64) {
-        self.update(|remembered| _ = remembered.used.insert(found_by(name), id));
+        self.update(|remembered| _ = remembered.used.insert(key(name), id));
     }
 
     /// Reads the file again, because other commands may be running.
@@ -205,6 +206,11 @@ impl RoomNames {
             warn(text);
         }
     }
+}
+
+/// A digest of the folded name. The name itself would outlive its erasure from the room.
+fn key(name: &str) -> String {
+    hex_sha256(&found_by(name))
 }
 
 fn is_logged_out(model: &Model) -> bool {

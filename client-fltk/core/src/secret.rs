@@ -37,7 +37,8 @@ impl Secret {
 }
 
 /// SHA-256 of a text in lowercase hexadecimal form.
-pub(crate) fn hex_sha256(text: &str) -> String {
+#[must_use]
+pub fn hex_sha256(text: &str) -> String {
     HEXLOWER.encode(&Sha256::digest(text))
 }
 

@@ -6,9 +6,11 @@ use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 use std::sync::mpsc::Receiver;
 use std::thread;
+use std::time::Duration;
 
 use harness::cluster::{Cluster, copy_files, program, run_to_end};
 use harness::device::link;
+use harness::faults::relay;
 use harness::{Running, oracle, wait_for, wait_until};
 use serde_json::Value;
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
@@ -545,6 +547,22 @@ fn history_is_readable_when_nobody_is_logged_in() {
         assert!(read.done().contains("a note to keep"));
         assert!(ann.chat(&["conversations"]).done().contains("Notes"));
     }
+}
+
+/// The handshakes and the login take longer here than the wait for a server that is not there.
+#[test]
+fn history_on_a_slow_link_has_the_new_messages() {
+    let (cluster, relay) = relay::start();
+    let [ann, bob] = ["ann", "bob"].map(|name| Terminal::new(&cluster, name, 0));
+    for person in [&ann, &bob] {
+        person.chat(&["signup", person.name]).done();
+    }
+    bob.chat(&["send", "ann", "seen before"]).done();
+    assert_eq!(ann.texts("bob"), ["seen before"]);
+    bob.chat(&["send", "ann", "new"]).done();
+
+    relay.set_delay(Duration::from_millis(600));
+    assert_eq!(ann.texts("bob"), ["seen before", "new"]);
 }
 
 /// The only server is restored from an old copy, so later messages exist only on the devices.
