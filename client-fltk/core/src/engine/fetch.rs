@@ -101,8 +101,6 @@ pub(super) struct Fetcher {
     in_flight: Vec<Slot>,
     /// For each paused slot, the time at which it may be used again.
     paused: BTreeMap<Slot, Millis>,
-    /// For each room that the user has left, the change number up to which its erasures were applied.
-    erased: BTreeMap<u64, u64>,
 }
 
 impl Fetcher {
@@ -114,14 +112,9 @@ impl Fetcher {
         let on_screen = view.and_then(|id| conversations.get(&id));
         let others = conversations.values().filter(|found| Some(found.id) != view);
         let for_conversations = on_screen.into_iter().chain(others).flat_map(|found| wanted(found, &local.model, view));
-        let erasures = conversations.values().filter(|found| found.is_copy_of_former_room()).map(|found| {
-            let after = self.erased.get(&found.id).copied().unwrap_or(found.revisions.known);
-            Fetch::Erasures { conversation: found.id, after }
-        });
 
         let capacity = FETCHES_MAX.saturating_sub(self.in_flight.len());
-        let all = names(local).into_iter().chain(for_conversations).chain(erasures);
-        all.filter(|fetch| is_free(fetch.slot())).take(capacity).collect()
+        names(local).into_iter().chain(for_conversations).filter(|fetch| is_free(fetch.slot())).take(capacity).collect()
     }
 
     pub(super) fn sent(&mut self, fetch: &Fetch) {
@@ -144,7 +137,6 @@ impl Fetcher {
             }
             (&Fetch::Erasures { conversation, after }, Some(Reply::Revisions(erasures))) if !erasures.stale => {
                 local.change_existing(conversation, of_erasures(conversation, erasures));
-                self.erased.insert(conversation, erasures.cursor);
                 pause_ms = if erasures.more && erasures.cursor > after { 0 } else { FORMER_ROOM_CHECK_MS };
             }
             (Fetch::Erasures { .. }, Some(Reply::Error(error))) if error.code == Code::NoSuchConversation => {
@@ -210,6 +202,9 @@ fn wanted(found: &Conversation, model: &Model, view: Option<u64>) -> Vec<Fetch> 
     let mut fetches = Vec::new();
     if found.lacks_revisions() {
         fetches.push(Fetch::Revisions { conversation, after: found.revisions.known });
+    }
+    if let Some(after) = found.erased_upto() {
+        fetches.push(Fetch::Erasures { conversation, after });
     }
 
     let Some(room) = found.room.as_ref().filter(|room| room.role.is_member()) else {

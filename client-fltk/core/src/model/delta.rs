@@ -387,9 +387,9 @@ pub fn of_erasures(conversation: u64, erasures: &reply::Revisions<'_>) -> Vec<De
     }
     let cleared = (erasures.cleared != 0).then_some(Delta::Cleared { conversation, upto: erasures.cleared });
     let deleted = erasures.deleted.iter().map(|deleted| Delta::Deleted { conversation, number: deleted.number });
-    let edited =
-        erasures.edited.iter().map(|&number| Delta::Revised { conversation, revision: Revision::Replaced(number) });
-    cleared.into_iter().chain(deleted).chain(edited).collect()
+    let revisions = erasures.edited.iter().copied().map(Revision::Replaced).chain([Revision::Erased(erasures.cursor)]);
+    let revised = revisions.map(|revision| Delta::Revised { conversation, revision });
+    cleared.into_iter().chain(deleted).chain(revised).collect()
 }
 
 fn of_messages(conversation: u64, messages: &reply::Messages<'_>, source: MessageSource) -> Vec<Delta> {

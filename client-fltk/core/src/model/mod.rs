@@ -69,7 +69,7 @@ pub use provisional::{Contact, Renumbered, is_provisional};
 pub use reach::Exposure;
 pub use records::Records;
 pub use revisions::{Revision, Revisions};
-pub use room::{ReadOnly, Room, RoomChange, RoomSettings};
+pub use room::{Erasures, ReadOnly, Room, RoomChange, RoomSettings};
 pub use security::SecurityWarning;
 pub use setup::SetupFlag;
 pub use spans::Spans;

@@ -80,9 +80,11 @@ pub enum Revision {
     /// The changes before this one are all revisions above `after` and up to `cursor`.
     #[expect(missing_docs)]
     Pulled { after: u64, cursor: u64 },
-    /// The message with this number has a new text, which a former member may not see. It leaves a gap and no tombstone,
-    /// because the user may join again.
+    /// The message with this number has a new text, which a former member may not see. It leaves no tombstone, because
+    /// the user may join again.
     Replaced(u64),
+    /// The changes before this one are all that a former member must erase, up to this change number.
+    Erased(u64),
 }
 
 impl Revision {
@@ -94,7 +96,12 @@ impl Revision {
             | Self::Reacted(OwnedReacted { number, .. })
             | Self::Annotated(OwnedAnnotated { number, .. })
             | Self::Current(Message { number, .. }) => Some(number),
-            Self::Missed(_) | Self::Deleted(_) | Self::ReadAt(_) | Self::Pulled { .. } | Self::Replaced(_) => None,
+            Self::Missed(_)
+            | Self::Deleted(_)
+            | Self::ReadAt(_)
+            | Self::Pulled { .. }
+            | Self::Replaced(_)
+            | Self::Erased(_) => None,
         }
     }
 }
@@ -119,11 +126,13 @@ impl Conversation {
         self.revisions.known < self.revisions.latest && !self.is_left() && !is_orphaned(self.id)
     }
 
-    /// Whether this is the copy of a room that the user has left, of whose revisions no node tells unless it is asked.
+    /// The change number after which to ask what to erase, if this is the copy of a room that the user has left. No node
+    /// tells of its revisions unasked.
     #[must_use]
-    pub fn is_copy_of_former_room(&self) -> bool {
+    pub fn erased_upto(&self) -> Option<u64> {
         let has_text = !self.spans.is_empty() || !self.messages.is_empty() || self.preview.is_some();
-        has_text && self.is_left() && !is_orphaned(self.id)
+        let room = self.room.as_ref().filter(|_| has_text && self.is_left() && !is_orphaned(self.id))?;
+        Some(room.erasures.upto.max(self.revisions.known))
     }
 
     /// Numbers of the unread messages that mention `me`, ascending. Only the first [`UNREAD_MENTIONS_MAX`] are sure.
@@ -157,6 +166,16 @@ impl Conversation {
         let message = self.messages.get_mut(&number).filter(|held| !held.deleted && held.details().changed < id)?;
         message.details.get_or_insert_default().changed = id;
         Some(message)
+    }
+
+    fn drop_replaced(&mut self, number: u64) {
+        self.erase(number);
+        self.messages.remove(&number);
+        match &mut self.room {
+            // Nothing could fill a gap, and a view would stop paging at it.
+            Some(room) if !room.role.is_member() => _ = room.erasures.replaced.insert(number),
+            Some(_) | None => self.spans.remove(number),
+        }
     }
 
     fn set_preview(&mut self, number: u64, text: &str) {
@@ -206,10 +225,11 @@ impl Model {
                 }
                 self.note_mention(conversation, message.number, message.sender, &message.details().references.mentions);
             }
-            Revision::Replaced(number) => {
-                found.erase(number);
-                found.messages.remove(&number);
-                found.spans.remove(number);
+            Revision::Replaced(number) => found.drop_replaced(number),
+            Revision::Erased(cursor) => {
+                if let Some(room) = &mut found.room {
+                    room.erasures.upto = room.erasures.upto.max(cursor);
+                }
             }
             Revision::Current(_) => {}
         }

@@ -5,6 +5,8 @@
 //! The count is exact while all messages above the read position are known and in the tail. Otherwise `unheld` supplies
 //! the rest, and a deletion or a new read position makes the summary [`Room::outdated`].
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use wire::limits::ROOM_UNREAD_MAX;
 use wire::v2::request::MarkUnread;
@@ -33,13 +35,25 @@ pub struct Room {
     /// The [`SETTINGS_VERSION`] of the release that has received the settings.
     #[serde(default)]
     settings_version: u32,
+    /// What was erased from the copy since the user has left.
+    #[serde(default)]
+    pub erasures: Erasures,
+}
+
+/// How the copy of a room that the user has left differs from the room as it was then.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Erasures {
+    /// Change number up to which all deletions and edits were erased from the copy.
+    pub upto: u64,
+    /// Numbers of the messages that were erased because of an edit. They become gaps if the user joins again.
+    pub(super) replaced: BTreeSet<u64>,
 }
 
 impl Room {
     /// Creates a room whose summary is current.
     #[must_use]
     pub fn new(settings: RoomSettings, role: Role) -> Self {
-        Self { settings, role, outdated: false, settings_version: SETTINGS_VERSION }
+        Self { settings, role, outdated: false, settings_version: SETTINGS_VERSION, erasures: Erasures::default() }
     }
 
     /// Whether the user is a member, and the settings lack fields because an older release has stored them.
@@ -196,6 +210,12 @@ impl Conversation {
     fn set_role(&mut self, role: Role, settings: Option<&RoomSettings>) {
         let unnamed = || RoomSettings { name: format!("#{}", self.id), ..RoomSettings::default() };
         let room = self.room.get_or_insert_with(|| Room::new(unnamed(), role));
+        if room.role.is_member() != role.is_member() {
+            for number in std::mem::take(&mut room.erasures).replaced {
+                self.spans.remove(number);
+            }
+            room.erasures.upto = self.revisions.known;
+        }
         room.role = role;
         if let Some(settings) = settings {
             room.set_settings(settings);

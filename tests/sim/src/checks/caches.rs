@@ -95,7 +95,7 @@ pub(crate) fn compare(rooms: &Rooms, model: &Model) -> Result<()> {
 
 /// Checks that a client which has asked about the rooms that its user has left holds no text that is deleted there.
 pub(crate) fn check_erased(rooms: &Rooms, model: &Model) -> Result<()> {
-    for talk in model.conversations.values().filter(|talk| talk.is_copy_of_former_room()) {
+    for talk in model.conversations.values().filter(|talk| talk.erased_upto().is_some()) {
         let Some(room) = rooms.all.get(&talk.id) else { continue };
         for held in talk.messages.values().filter(|held| !held.deleted) {
             let is_deleted = room.message(held.number).is_some_and(|posted| posted.deleted.is_some());

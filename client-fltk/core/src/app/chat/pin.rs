@@ -70,6 +70,7 @@ impl NewestPin {
             | Revision::Reacted(_)
             | Revision::ReadAt(_)
             | Revision::Replaced(_)
+            | Revision::Erased(_)
             | Revision::Pulled { .. } => false,
         }
     }

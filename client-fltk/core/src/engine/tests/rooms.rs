@@ -10,7 +10,9 @@ use super::*;
 use crate::admin::Page;
 use crate::command::{Answer, ListedRoom};
 use crate::model::orphaned::ORPHANED_ID_MIN;
-use crate::model::{self, Conversation, Delivery, Message, ReadOnly, Refusal, Role, RoomSettings, Target, WriteState};
+use crate::model::{
+    self, Conversation, Delivery, Message, ReadOnly, Refusal, Role, RoomSettings, Summary, Target, WriteState,
+};
 
 pub(super) const ME: u64 = 1;
 pub(super) const BO: u64 = 2;
@@ -577,13 +579,21 @@ fn copy_of_a_room_that_was_left_loses_what_is_deleted_there() {
     client.answer("revisions", "revisions", json!({"deleted": [deleted(4, 106)], "cursor": 106, "more": true}));
     let asked = client.answer("revisions", "revisions", json!({"cleared": 1, "edited": [3], "cursor": 110}));
     assert_eq!(asked, json!({"conversation": ROOM, "after": 106, "former": true}));
-    assert_eq!((client.shown(), Vec::from_iter(client.room().gaps())), (vec![2], vec![(3, 3)]));
+    assert_eq!((client.shown(), client.room().gaps().count()), (vec![2], 0));
     client.assert_quiet();
+
+    let mut rejoined = client.model.clone();
+    rejoined.apply(&Delta::Conversation(Summary {
+        conversation: ROOM,
+        role: Some(Role::Member),
+        ..Summary::default()
+    }));
+    assert_eq!(Vec::from_iter(rejoined.conversations[&ROOM].gaps()), [(3, 3)], "the new text can be fetched");
 
     client.disconnect();
     client.connect();
     client.answer("sync", "changes", json!({"cursor": 120}));
-    client.answer("revisions", "revisions", json!({"gone": true, "cursor": 120}));
+    assert_eq!(client.answer("revisions", "revisions", json!({"gone": true, "cursor": 120}))["after"], 110);
     assert!(client.model.is_empty());
 }
 

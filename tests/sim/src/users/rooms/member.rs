@@ -196,9 +196,8 @@ impl Member {
     /// Erases from the copies of the rooms that the user has left whatever the node names.
     fn pull_erasures(&mut self) -> Result<()> {
         let copies = lock(self.model).conversations.clone();
-        for copy in copies.values().filter(|it| it.is_copy_of_former_room()) {
-            let conversation = copy.id;
-            let mut next = Some(copy.revisions.known);
+        for (&conversation, copy) in &copies {
+            let mut next = copy.erased_upto();
             while let Some(after) = next.take() {
                 let erasures = Request::Revisions(Revisions { conversation, after, limit: 3, former: true });
                 let deltas = self.session.ask(erasures, |reply| match reply {
@@ -209,7 +208,7 @@ impl Member {
                     Reply::Error(error) if error.code == Code::NoSuchConversation => Ok(Vec::new()),
                     other => bail!("to revisions of a former member: {other:?}"),
                 })?;
-                count("erasures for former members", deltas.len());
+                count("erasures for former members", deltas.len().saturating_sub(1));
                 apply(self.model, &deltas);
             }
         }
