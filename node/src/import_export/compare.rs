@@ -43,8 +43,14 @@ pub(super) fn conversation_id(data: &Dataset, number: u64, state: &StateReader) 
 }
 
 /// Moves the people, conversations and messages that already exist from `report.counts` to `report.already_imported`. Also
-/// reports who has more access on this cluster than in the export.
-pub(super) fn subtract_known(data: &Dataset, state: &StateReader, report: &mut Imported) -> Result<(), QueryError> {
+/// reports who has more access on this cluster than in the export. `completed` has the ids of the conversations whose
+/// earlier messages get files.
+pub(super) fn subtract_known(
+    data: &Dataset,
+    state: &StateReader,
+    completed: &BTreeSet<u64>,
+    report: &mut Imported,
+) -> Result<(), QueryError> {
     let mut comparison = Comparison {
         data,
         state,
@@ -59,6 +65,11 @@ pub(super) fn subtract_known(data: &Dataset, state: &StateReader, report: &mut I
     comparison.match_conversations()?;
     if comparison.report.already_imported != Counts::default() {
         comparison.subtract()?;
+    }
+    for (number, places) in comparison.other_readers {
+        if comparison.conversation_ids.get(&number).is_some_and(|id| completed.contains(id)) {
+            places.iter().for_each(|place| comparison.report.changes.note(EXPOSED, place));
+        }
     }
     Ok(())
 }
@@ -79,7 +90,7 @@ struct Comparison<'a> {
     conversation_ids: BTreeMap<u64, u64>,
     /// Numbers of the rooms that were deleted on the cluster after an earlier import.
     deleted_rooms: BTreeSet<u64>,
-    /// The places for [`EXPOSED`], by the number of the room. They are reported once the room turns out to get a message.
+    /// The places for [`EXPOSED`], by the number of the room. They are reported once the room turns out to get something.
     other_readers: BTreeMap<u64, Vec<String>>,
 }
 
@@ -244,7 +255,7 @@ mod tests {
             let Export { digest, mut data, .. } = slack::read(&export, None, self.machine.time_ms()).unwrap();
             assign_names(&mut data, &self.state, None).unwrap();
             let mut report = Imported { counts: data.counts(), ..Imported::default() };
-            subtract_known(&data, &self.state, &mut report).unwrap();
+            subtract_known(&data, &self.state, &BTreeSet::new(), &mut report).unwrap();
             let keys = DatasetKeys::of(&data);
             let items = Plan::new(&data, &keys).items(0).take(items).collect();
             self.machine.apply(as_operator(EncodedOp::new(&Import { digest, position: 0, items })));

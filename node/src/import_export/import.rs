@@ -145,9 +145,9 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
     if resumed_at_percent == Some(100) {
         original::report_as_repeated(&mut report.changes);
     }
-    compare::subtract_known(&data, state, &mut report)?;
-    if attachments.is_some() {
-        let Late { added, withdrawn, .. } = Late::find(&data, state)?;
+    let late = attachments.is_some().then(|| Late::find(&data, state)).transpose()?;
+    compare::subtract_known(&data, state, &late.as_ref().map(Late::conversations).unwrap_or_default(), &mut report)?;
+    if let Some(Late { added, withdrawn, .. }) = late {
         report.added = added;
         report.kept.files += added.files;
         withdrawn.iter().for_each(|name| report.changes.note(FILES_WITHDRAWN, name));

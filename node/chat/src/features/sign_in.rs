@@ -277,6 +277,9 @@ fn log_out_other_devices<S: State>(state: &mut S, at: Context, kept_device: u64)
             devices::log_out(state, at, at.user, device, Revocation::FactorEnrolled)?;
         }
     }
+    if at.has_0_3_rules() {
+        state.write(&Change::LapsedDevicesRevoked { user: Some(at.user) })?;
+    }
     addresses::free_all(state, at.user)?;
     state.write(&Change::InvitationsDropped(InvitationFilter::LoginOf(at.user)))
 }

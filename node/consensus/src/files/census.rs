@@ -12,6 +12,7 @@ use futures_util::future::join_all;
 use node_base::program::NODE;
 use node_base::task;
 use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
 use wire::limits::ITEMS_PER_REQUEST_MAX;
 use wire::replication::rpc::{Inventory, PeerReply, PeerRequest};
 use wire::v2::file::Size;
@@ -28,6 +29,9 @@ const MISSING_MAX: usize = 1 << 16;
 
 /// Number of files that one query of `state.db` returns during a census.
 const PAGE_FILES: u32 = 4096;
+
+/// Time for which the number of lost files is reused. Each administrator's client asks for it twice a minute.
+const LOSS_VALIDITY: Duration = Duration::from_mins(5);
 
 /// Explanation for the operator when [`Files::census`] returns `None`.
 pub const NOT_COUNTED: &str = "counting the replicas of the files timed out, because the disk is slow";
@@ -58,6 +62,13 @@ pub enum CatchUpError {
 pub struct NotWritable {
     directory: PathBuf,
     source: io::Error,
+}
+
+/// The number of files that no member had at some time.
+#[derive(Clone, Copy)]
+pub(super) struct Lost {
+    count: u64,
+    counted_at: Instant,
 }
 
 /// How well the stored files are replicated.
@@ -200,12 +211,21 @@ impl Files {
         if self.lock().missing.is_empty() {
             return None;
         }
-        let census = self.census(None).await.filter(|census| census.members_unknown == 0)?;
-        (census.files_unavailable > 0).then(|| {
+        let now = self.parts.clock.now();
+        let recent = self.lock().lost.filter(|lost| now - lost.counted_at < LOSS_VALIDITY);
+        let count = match recent {
+            Some(lost) => lost.count,
+            None => {
+                let count = self.census(None).await.filter(|census| census.members_unknown == 0)?.files_unavailable;
+                self.lock().lost = Some(Lost { count, counted_at: now });
+                count
+            }
+        };
+        (count > 0).then(|| {
             format!(
                 "No server has {} of the attachments. Copy from a backup with `{NODE} files import`; `{NODE} files forget` \
                  gives up",
-                counted(census.files_unavailable)
+                counted(count)
             )
         })
     }

@@ -89,6 +89,7 @@ struct State {
     uploads: BTreeMap<u64, BTreeMap<u64, Replica>>,
     links: BTreeMap<u64, Arc<Link>>,
     has_caught_up: bool,
+    lost: Option<census::Lost>,
 }
 
 /// What is known about the copy of another member.

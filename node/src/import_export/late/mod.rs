@@ -4,6 +4,8 @@ mod placeholders;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
+
 use chat_state::admin::ImportKey;
 use chat_state::features::import::Item;
 use chat_state::features::import::incremental::Post;
@@ -51,6 +53,13 @@ impl<'d> Late<'d> {
             }
         }
         Ok(late)
+    }
+
+    /// Ids of the conversations in which a message gets files.
+    pub(super) fn conversations(&self) -> BTreeSet<u64> {
+        let conversation =
+            |item: &Item<'_>| if let Item::LateFiles(late) = item { Some(late.conversation) } else { None };
+        self.items.iter().filter_map(conversation).collect()
     }
 
     /// Adds an item with those files of `post` that its `stored` message lacks, if there are any.

@@ -38,7 +38,7 @@ pub enum Administer {
         /// Whether the account is suspended afterwards.
         suspended: bool,
     },
-    /// Deletes an account. One that is deleted already can still be erased.
+    /// Deletes an account. An operator can also erase one that is deleted already.
     Delete {
         /// Id of the account.
         user: u64,
@@ -75,7 +75,7 @@ impl Op for Administer {
             Administer::Delete { user, with_messages } => {
                 // Somebody can delete their own account, and ask for its erasure later.
                 let is_deleted = state.user(user)?.is_some_and(|account| !account.live);
-                if !(is_deleted && with_messages && at.has_0_3_rules()) {
+                if !(is_deleted && with_messages && at.user == 0 && at.has_0_3_rules()) {
                     require_other_admin(state, user)?;
                     target(state, at, user)?;
                     require_password_in_0_1(state, at)?;
