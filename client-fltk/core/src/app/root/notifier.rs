@@ -17,6 +17,9 @@ use crate::model::{Conversation, Delta, Exposure, Model, Revision};
 /// Number of remembered mentions above which those that have been read are forgotten.
 const MENTIONS_KEPT: usize = 4096;
 
+/// Longest time by which a program delays a notification, in milliseconds. A silent alarm withdraws those that are younger.
+const SOUND_DELAY_MS_MAX: u64 = 2_000;
+
 /// Remembers which messages have already had their chance to notify, and which notifications are being shown.
 #[derive(Debug, Default)]
 pub(super) struct Notifier {
@@ -40,7 +43,8 @@ struct Shown {
     number: u64,
     /// The user's read position when the notification was raised.
     read_before: u64,
-    has_sound: bool,
+    /// Time until which its sound may be still to come, in Unix milliseconds; `None` if it has none.
+    sound_until_ms: Option<u64>,
 }
 
 /// A message that raises a notification, unless the user's settings or focus suppress it.
@@ -105,7 +109,8 @@ impl Notifier {
             {
                 let notification = notification(found, due, deltas, cx);
                 let read_before = found.read(cx.model.me());
-                let shown = Shown { number: due.number, read_before, has_sound: notification.has_sound };
+                let sound_until_ms = notification.has_sound.then_some(cx.now_ms + SOUND_DELAY_MS_MAX);
+                let shown = Shown { number: due.number, read_before, sound_until_ms };
                 self.shown.insert(conversation, shown);
                 out.push(Cmd::Notify(notification));
             }
@@ -179,8 +184,7 @@ impl Notifier {
                 || shown.is_read(id, cx.model)
                 // A message arrives just before the change that makes it an alarm.
                 || is_alarm(cx.model, id, shown.number)
-                // The desktop shows a notification after a delay, so its sound may be still to come.
-                || (shown.has_sound && cx.model.has_silent_alarm())
+                || (shown.sound_until_ms.is_some_and(|until_ms| cx.now_ms < until_ms) && cx.model.has_silent_alarm())
         };
         for (conversation, _) in self.shown.extract_if(.., is_over) {
             out.push(Cmd::Withdraw(conversation));
