@@ -33,7 +33,12 @@ test("the page follows the system's theme until the user chooses one", async (t)
     await opener.press("Enter");
     await waitFor("the focus in the form", () => hasFocus(page.getByLabel("Your password")));
     await page.keyboard.type(`${PASSWORD}\n`);
-    await button(page, "Delete forever").waitFor();
+    const dialog = page.getByRole("alertdialog");
+    await dialog.getByText("This cannot be undone.").waitFor();
+    await waitFor("the focus on Cancel", () => hasFocus(button(dialog, "Cancel")));
+    await look(page, "delete-account");
+    await page.keyboard.press("Enter");
+    await dialog.waitFor({ state: "hidden" });
     await button(page, "Cancel").press("Enter");
     await waitFor("the focus on the row", () => hasFocus(opener));
     assert.equal(await page.locator("input[type=password]").count(), 0);

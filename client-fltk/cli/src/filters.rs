@@ -3,7 +3,6 @@
 use client_core::app::filters::{self, Filter, FilterError, Named, Word};
 use client_core::app::strings;
 use client_core::command::MessageSearch;
-use wire::names::collide;
 use wire::v2::Code;
 
 use crate::client::Client;
@@ -61,7 +60,7 @@ fn narrow(client: &mut Client, filter: Filter<'_>, search: &mut MessageSearch) -
     })
 }
 
-/// The user with this user name, or else the only one with it as a display name. `me` is the searching user.
+/// The user with this user name, or else the only one with it in their display name. `me` is the searching user.
 fn sender(client: &mut Client, name: &str) -> Result<u64, CliError> {
     if name.eq_ignore_ascii_case("me") {
         return Ok(client.model.me());
@@ -69,9 +68,8 @@ fn sender(client: &mut Client, name: &str) -> Result<u64, CliError> {
     let name = name.trim_prefix('@');
     match room::person(client, name) {
         Err(unknown @ CliError::RefusedWith(Code::NoSuchUser, _)) => {
-            let mut people = client.users(name)?;
-            people.retain(|person| collide(name, &person.nickname));
-            if let [person] = &people[..] { Ok(person.user) } else { Err(unknown) }
+            let people = client.users(name)?;
+            filters::sender_among(name, &people).map(|person| person.user).ok_or(unknown)
         }
         found => found.map(|person| person.user),
     }

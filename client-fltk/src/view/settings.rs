@@ -23,7 +23,7 @@ use super::field::{Field, FieldKind};
 use super::{Ui, canvas, head_left, keys, show};
 use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
-use crate::strings::{self, Bilingual};
+use crate::strings;
 
 /// Maximum width of the page's content, in pixels.
 const WIDTH: i32 = 620;
@@ -245,7 +245,7 @@ impl Settings {
             card.field(&mut self.limit, &mut [&mut self.save_limit], settings.under(Setting::ViewLimit));
             card.note(strings::VIEW_LIMIT_ABOUT.tr());
         });
-        self.add_account(&mut column, &app, settings, palette);
+        self.add_account(&mut column, &app, settings);
         self.page.resize(x, top, w - 12, column.rest.y - top + 24);
         self.column.replace(column);
         for (button, setting) in [
@@ -396,14 +396,9 @@ impl Settings {
         });
     }
 
-    fn add_account(&mut self, column: &mut Column, app: &App, settings: &settings::Settings, palette: &Palette) {
+    fn add_account(&mut self, column: &mut Column, app: &App, settings: &settings::Settings) {
         let is_local = app.cx().has_local_account();
         show(&mut *self.delete_account, is_local);
-        self.delete.set_text(if settings.loss().is_some() {
-            strings::DELETE_FOREVER.tr()
-        } else {
-            strings::CONTINUE.tr()
-        });
         column.card(strings::OWN_ACCOUNT.tr(), |card| {
             card.row(&mut self.open_link);
             card.row(&mut self.log_out);
@@ -411,12 +406,7 @@ impl Settings {
                 card.row(&mut self.delete_account);
             }
             if self.cancel_deletion.visible() {
-                let rgb = if settings.loss().is_some() { palette.danger_text } else { palette.text_dim };
-                let loss = Bilingual::of(|| strings::account_loss(&app.model, settings.loss()));
-                card.text(&loss.text, SMALL, rgb);
-                if let Some(english) = &loss.english {
-                    card.note(english);
-                }
+                card.note(strings::DELETE_ACCOUNT_ABOUT.tr());
                 card.field(&mut self.delete_password, &mut [], settings.under(Setting::Account));
                 card.buttons(&mut [&mut self.delete, &mut self.cancel_deletion]);
             }

@@ -8,11 +8,10 @@ use client_core::model::Model;
 use crate::browser::alerts::{Alerts, Permission};
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
-use crate::strings::Bilingual;
+use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::field::{self, Feedback, Field, Kind};
 use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, leading, paragraph, show, text};
-use crate::{language, strings};
 
 const NICKNAME: Field = Field::new("own-nickname", strings::DISPLAY_NAME, Kind::Text);
 const VIEW_LIMIT: Field = Field::new("view-limit", strings::VIEW_LIMIT, Kind::Number).with_hint(strings::NO_VIEW_LIMIT);
@@ -350,20 +349,10 @@ fn device(ui: Ui, id: u64) -> AnyView {
 }
 
 fn delete_account(ui: Ui) -> AnyView {
-    let state = ui.memo(|app| {
-        let is_counted = app.settings().and_then(Settings::loss).is_some();
-        let label = if is_counted { strings::DELETE_FOREVER.tr() } else { strings::CONTINUE.tr() };
-        (label, !is_saving(app, Setting::Account))
-    });
-    let loss =
-        ui.memo(|app| Bilingual::of(|| strings::account_loss(&app.model, app.settings().and_then(Settings::loss))));
-    let explanation = show(move || {
-        let Bilingual { text, english } = loss.get();
-        vec![text.into_any(), language::original(english)]
-    });
+    let state = ui.memo(|app| (strings::CONTINUE.tr(), !is_saving(app, Setting::Account)));
     let content = vec![
         LAST_PASSWORD.view(feedback(ui, Setting::Account)),
-        html::p().class("about").attr("aria-live", "polite").child(explanation).into_any(),
+        paragraph("about", strings::DELETE_ACCOUNT_ABOUT.tr()),
         form_buttons(ui, PasswordForm::DeleteAccount, field::submit(Style::Danger, state)),
     ];
     field::form("row stack password-form", move || ui.post(Input::DeleteAccount(LAST_PASSWORD.value().into())), content)

@@ -1,9 +1,12 @@
 //! The filters in the text of a search, such as `from:ann` or `in:"Cold room"` (docs/user/messages.md).
 
+use wire::limits::PEOPLE_PER_REPLY_MAX;
+use wire::names::{collide, search_key};
 use wire::search::QUOTES;
 
 use crate::app::strings;
 use crate::command::MessageSearch;
+use crate::model::{Person, only};
 
 /// A word that narrows a search down. Its value has no quotes, and is not empty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -117,6 +120,18 @@ pub enum Named<'a> {
     Sender(&'a str),
     /// The value of `in:`.
     Conversation(&'a str),
+}
+
+/// The only one of these people whom `from:` can mean by a display name: by all of it, or else by some of its words.
+pub fn sender_among<'p>(typed: &str, people: &'p [Person]) -> Option<&'p Person> {
+    let typed_key = search_key(typed);
+    let has_words = |person: &&Person| {
+        let key = search_key(&person.nickname);
+        typed_key.split(' ').all(|typed| key.split([' ', '-']).any(|word| word == typed))
+    };
+    // A full page may lack a namesake.
+    let by_words = || only(people.iter().filter(has_words)).filter(|_| people.len() < PEOPLE_PER_REPLY_MAX);
+    only(people.iter().filter(|person| collide(typed, &person.nickname))).or_else(by_words)
 }
 
 /// Sets an id of the request, in which 0 means any.

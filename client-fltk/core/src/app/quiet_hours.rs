@@ -1,6 +1,7 @@
 //! Quiet hours, in which none of the user's devices notifies.
 
 use chrono::{Local, TimeZone as _};
+use wire::names::search_key;
 use wire::v2::notify::{QuietPeriod, zone_number};
 use wire::v2::request::QuietHours;
 
@@ -53,19 +54,51 @@ fn zone_name() -> String {
     }
 }
 
-/// Parses a time such as `22:00`, `7`, `6.30`, `0630` or `10 pm`, as the minute of the day.
+/// Words for parts of the day in the languages of the clients, which stand before or after the time. Each has the hour at
+/// which its twelve hours begin: an evening runs past midnight, and noon begins before 12.
+const PARTS_OF_DAY: [(&str, u64); 12] = [
+    ("a.m.", 0),
+    ("am", 0),
+    ("凌晨", 0),
+    ("早上", 0),
+    ("上午", 0),
+    ("午前", 0),
+    ("中午", 10),
+    ("p.m.", 12),
+    ("pm", 12),
+    ("下午", 12),
+    ("午後", 12),
+    ("晚上", 17),
+];
+
+/// What separates the hour from the minutes, or follows a full hour.
+const AFTER_HOUR: [&str; 7] = [":", ".", "uhr", "h", "点", "时", "時"];
+
+/// Parses a time such as `22:00`, `7`, `6.30`, `0630`, `10 pm`, `22 Uhr` or `下午10:00`, as the minute of the day.
 pub fn parse(text: &str) -> Option<u64> {
-    let text = text.to_ascii_lowercase().replace(' ', "");
-    let (digits, half) = text.split_at(text.trim_end_matches(['a', 'p', 'm']).len());
+    // The key has ASCII in place of full-width digits and signs.
+    let text = search_key(text).replace(char::is_whitespace, "");
+    let (time, first_hour) = PARTS_OF_DAY
+        .iter()
+        .find_map(|&(word, first_hour)| Some((text.strip_suffix(word).or(text.strip_prefix(word))?, Some(first_hour))))
+        .unwrap_or((&text, None));
+
+    let digits = ["uhr", "h", "分"].iter().find_map(|unit| time.strip_suffix(unit)).unwrap_or(time);
+    let separated = AFTER_HOUR.iter().find_map(|separator| digits.split_once(separator));
     let joined = || digits.split_at_checked(digits.len().checked_sub(2).filter(|&at| at > 0)?);
-    let (hour, minute) = digits.split_once([':', '.']).or_else(joined).unwrap_or((digits, "00"));
-    let hour = match (hour.parse::<u64>().ok()?, half) {
-        (hour @ ..=24, "") => hour % 24,
-        (hour @ 1..=12, "am") => hour % 12,
-        (hour @ 1..=12, "pm") => hour % 12 + 12,
+    let (hour, minute) = separated.or_else(joined).unwrap_or((digits, ""));
+    let hour = match (hour.parse::<u64>().ok()?, first_hour) {
+        (hour @ ..=24, None) => hour % 24,
+        (hour @ ..=12, Some(first)) => (first..first + 12).find(|later| later % 12 == hour % 12)? % 24,
+        (hour @ ..=24, Some(first)) if (first..first + 12).contains(&hour) => hour % 24,
         _ => return None,
     };
-    Some(hour * 60 + minute.parse::<u64>().ok().filter(|&number| number < 60 && minute.len() == 2)?)
+    let minute = match minute.len() {
+        0 => 0,
+        2 => minute.parse::<u64>().ok().filter(|&minute| minute < 60)?,
+        _ => return None,
+    };
+    Some(hour * 60 + minute)
 }
 
 /// A minute of the day as `22:00`, which [`parse`] reads in every language.
@@ -95,9 +128,26 @@ mod tests {
             ("10 PM", "22:00"),
             ("12am", "00:00"),
             ("24:00", "00:00"),
+            ("22：00", "22:00"),
+            ("２２：３０", "22:30"),
+            ("下午10:00", "22:00"),
+            ("上午7点", "07:00"),
+            ("晚上10点30分", "22:30"),
+            ("晚上12点", "00:00"),
+            ("晚上1点", "01:00"),
+            ("晚上22:00", "22:00"),
+            ("中午11点30分", "11:30"),
+            ("午前0時", "00:00"),
+            ("午後10時", "22:00"),
+            ("22 Uhr", "22:00"),
+            ("6.30 Uhr", "06:30"),
+            ("22 h", "22:00"),
+            ("22h30", "22:30"),
+            ("10:00 p. m.", "22:00"),
+            ("10:00\u{202f}PM", "22:00"),
         ] {
             assert_eq!(parse(text).map(clock).as_deref(), Some(time), "{text}");
         }
-        assert_eq!(["", "25", "7:60", "7:5", "13pm", "-1", "要", "am"].map(parse), [None; 8]);
+        assert_eq!(["", "25", "7:60", "7:5", "13am", "-1", "要", "am"].map(parse), [None; 8]);
     }
 }

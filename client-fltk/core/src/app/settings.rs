@@ -2,11 +2,11 @@
 
 use wire::limits::VIEW_LIMIT_MAX;
 
-use super::base::{CONFIRM_DELAY_MS, Cmd, Fetch, Outcome, Output, Reply, Requests};
+use super::base::{Action, Cmd, Fetch, Outcome, Output, Question, Reply, Requests};
 use super::context::Context;
-use super::strings;
+use super::strings::{self, Bilingual};
 use crate::admin::password_too_short;
-use crate::command::{Answer, Command, ListedDevice, Lost, Password};
+use crate::command::{Answer, Command, ListedDevice, Password};
 use crate::model::{Model, Text};
 
 /// State of the settings page.
@@ -17,10 +17,8 @@ pub struct Settings {
     devices: Fetch<Vec<ListedDevice>>,
     /// The form with password fields that the user has opened.
     password_form: Option<PasswordForm>,
-    /// What is lost with the account, once that is known. Only then can the account be deleted.
-    loss: Option<Lost>,
-    /// When the loss was shown, in Unix milliseconds.
-    loss_shown_ms: u64,
+    /// The password that was entered to delete the account, until the user has confirmed that.
+    deletion_password: Option<Password>,
     feedback: Option<Feedback>,
     writes: Requests<Setting>,
     /// The requests that log other devices out, with their ids.
@@ -94,7 +92,7 @@ pub enum Input {
     },
     /// Logs out the device with this id.
     Revoke(u64),
-    /// With the user's password, first counts what would be lost with the account, and the second time deletes it.
+    /// With the user's password, counts what would be lost with the account, and then asks whether to delete it.
     DeleteAccount(Text),
 }
 
@@ -137,11 +135,6 @@ impl Settings {
         self.password_form
     }
 
-    /// What is lost with the account, once the user has asked to delete it.
-    pub fn loss(&self) -> Option<&Lost> {
-        self.loss.as_ref()
-    }
-
     /// The result of the last change.
     pub fn feedback(&self) -> Option<&Feedback> {
         self.feedback.as_ref()
@@ -182,7 +175,7 @@ impl Settings {
             Input::ChangePassword { old, new, again } => self.change_password(&old, &new, &again, cx, out),
             Input::Revoke(device) if self.is_revoking(device) => {}
             Input::Revoke(device) => _ = self.revocations.add(Command::Revoke { device }, device, out),
-            Input::DeleteAccount(password) => self.delete_account(&password, cx.now_ms, out),
+            Input::DeleteAccount(password) => self.count_loss(&password, out),
         }
     }
 
@@ -192,7 +185,7 @@ impl Settings {
             return;
         }
         self.password_form = if self.password_form == Some(form) { None } else { Some(form) };
-        self.loss = None;
+        self.deletion_password = None;
         self.feedback.take_if(|feedback| matches!(feedback.setting, Setting::Password | Setting::Account));
         out.push(Cmd::ClearPasswords);
         out.push(Cmd::FocusTop);
@@ -236,14 +229,20 @@ impl Settings {
         self.write(Setting::Password, Command::ChangePassword { old: Password::of(old), new: Password::of(new) }, out);
     }
 
-    fn delete_account(&mut self, password: &str, now_ms: u64, out: &mut Output) {
+    fn count_loss(&mut self, password: &str, out: &mut Output) {
         if password.is_empty() {
             return self.refuse(Setting::Account, strings::ENTER_YOUR_PASSWORD.tr());
         }
-        let confirm = self.loss.is_some();
-        let is_too_soon = confirm && now_ms < self.loss_shown_ms + CONFIRM_DELAY_MS;
-        if !is_too_soon && !self.is_saving(Setting::Account) {
-            self.write(Setting::Account, Command::DeleteAccount { password: Password::of(password), confirm }, out);
+        if !self.is_saving(Setting::Account) {
+            let password = self.deletion_password.insert(Password::of(password)).clone();
+            self.write(Setting::Account, Command::DeleteAccount { password, confirm: false }, out);
+        }
+    }
+
+    /// Deletes the account, after the user has confirmed [`Question::DeleteAccount`].
+    pub(super) fn delete_account(&mut self, out: &mut Output) {
+        if let Some(password) = self.deletion_password.take() {
+            self.write(Setting::Account, Command::DeleteAccount { password, confirm: true }, out);
         }
     }
 
@@ -256,10 +255,10 @@ impl Settings {
         self.feedback = Some(Feedback { setting, is_success: false, text: text.into() });
     }
 
-    pub(super) fn handle_reply(&mut self, reply: &mut Reply, now_ms: u64, out: &mut Output) {
+    pub(super) fn handle_reply(&mut self, reply: &mut Reply, model: &Model, out: &mut Output) {
         self.devices.handle_reply(reply);
         if let Some((setting, outcome)) = self.writes.claim(reply) {
-            self.handle_written(setting, outcome, now_ms, out);
+            self.handle_written(setting, outcome, model, out);
         }
         if let Some((device, outcome)) = self.revocations.claim(reply) {
             match (outcome, self.devices.value_mut()) {
@@ -271,7 +270,7 @@ impl Settings {
         }
     }
 
-    fn handle_written(&mut self, setting: Setting, outcome: Outcome, now_ms: u64, out: &mut Output) {
+    fn handle_written(&mut self, setting: Setting, outcome: Outcome, model: &Model, out: &mut Output) {
         let success = |text: &str| Some(Feedback { setting, is_success: true, text: text.to_owned() });
         match (setting, outcome) {
             (_, Err(failure)) => {
@@ -289,15 +288,15 @@ impl Settings {
                 self.devices.ask(Command::devices(), out);
                 out.push(Cmd::ClearPasswords);
             }
-            (Setting::Account, Ok(Answer::Lost(loss))) => {
-                self.loss = Some(loss);
-                self.loss_shown_ms = now_ms;
+            (Setting::Account, Ok(Answer::Lost(loss))) if self.deletion_password.is_some() => {
+                let consequences = Bilingual::of(|| strings::delete_account_prompt(model, &loss));
+                out.act(Action::Ask(Question::DeleteAccount(consequences)));
             }
             (Setting::Account, Ok(_)) => {}
         }
     }
 
-    pub(super) fn handle_connected(&mut self, out: &mut Output) {
+    pub(super) fn fetch_devices(&mut self, out: &mut Output) {
         self.devices.ask(Command::devices(), out);
     }
 }

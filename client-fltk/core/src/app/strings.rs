@@ -194,10 +194,12 @@ pub fn known_as(model: &Model) -> String {
     tr!("Your username is @{username}.", username)
 }
 
-/// Explanation of what is lost with the account. `unread` is `None` until the servers have counted those messages.
-pub fn account_loss(model: &Model, lost: Option<&crate::command::Lost>) -> String {
-    let Some(lost) = lost else { return tr!("Recipients keep the messages that you sent.") };
-    let mut sentences = Vec::new();
+/// Shown beside the field for the password that deletes an account.
+pub const DELETE_ACCOUNT_ABOUT: Text = text!("Recipients keep the messages that you sent.");
+
+/// The question before the user's account is deleted, with what is lost.
+pub fn delete_account_prompt(model: &Model, lost: &crate::command::Lost) -> String {
+    let mut sentences = vec![tr!("Delete your account?")];
     if !lost.alarm_rooms.is_empty() {
         sentences.push(alarm_rooms_lose_owner(&lost.alarm_rooms.join(", ")));
     }

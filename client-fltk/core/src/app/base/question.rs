@@ -47,6 +47,8 @@ pub enum Question {
         /// True if the device cannot revoke its token.
         is_offline: bool,
     },
+    /// Whether the user's account is deleted, with the question that names what is lost.
+    DeleteAccount(Bilingual),
     /// Whether the server of this link, whose pin is new to the profile, gets the device's login.
     NewPin(Link),
     /// Whether to quit in spite of this loss.
@@ -107,6 +109,7 @@ impl Question {
             Self::DiscardEdit(_)
             | Self::DiscardInput { .. }
             | Self::LogOut { .. }
+            | Self::DeleteAccount(_)
             | Self::NewPin(_)
             | Self::Quit(_) => false,
         }
@@ -145,6 +148,7 @@ impl Question {
             Self::LogOut { unsent, drafts, local_only, is_offline } => {
                 plain(Bilingual::of(|| log_out_text(unsent, drafts, local_only, is_offline)), strings::LOG_OUT)
             }
+            Self::DeleteAccount(ref question) => plain(question.clone(), strings::DELETE_FOREVER),
             Self::NewPin(_) => plain(strings::NEW_PIN_PROMPT.into(), strings::TRUST_LINK),
             Self::Quit(loss) => plain(loss.question().into(), strings::QUIT_ANYWAY),
         }

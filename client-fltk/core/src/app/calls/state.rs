@@ -87,6 +87,8 @@ pub(in crate::app) struct CallsPart {
     pub(super) machine: Calls,
     pub(super) clock: SteadyClock,
     pub(super) ended: Option<Ended>,
+    /// Whether the user began or answered the latest call with the camera.
+    began_with_video: bool,
     pub(super) handoff: Option<Handoff>,
     requests: Requests<Purpose>,
     /// The messages of the user's latest calls, the oldest first.
@@ -183,7 +185,7 @@ impl CallsPart {
             Input::Join(room) => self.start(room, false, cx, out),
             Input::Retry => {
                 if let Some(Ended { conversation, .. }) = self.ended {
-                    self.start(conversation, false, cx, out);
+                    self.start(conversation, self.began_with_video, cx, out);
                 }
             }
             Input::Answer { conversation, call, .. } if !cx.device.has_webrtc => {
@@ -193,6 +195,7 @@ impl CallsPart {
             Input::Answer { conversation, call, video } => {
                 self.machine.answer(conversation, call, new_endpoint(out), video, now);
                 self.ended = None;
+                self.began_with_video = video;
             }
             Input::Decline { conversation, call } => self.machine.decline(conversation, call, now),
             Input::HangUp => self.machine.end(EndReason::HungUp, now),
@@ -287,6 +290,7 @@ impl CallsPart {
         }
 
         self.ended = None;
+        self.began_with_video = video;
         let endpoint = new_endpoint(out);
         if model.room(conversation).is_some() {
             let cluster_ms = cx.now_ms.saturating_add_signed(model.link.clock_offset_ms);

@@ -31,6 +31,17 @@ impl Backlog {
         Some(Self { first, last: missed.next_back().unwrap_or(first) })
     }
 
+    /// Whether no message of another person follows it, up to the number `last`.
+    pub(super) fn holds_all_upto(self, last: u64, model: &Model, found: &Conversation) -> bool {
+        !(self.last + 1..=last).any(|number| may_be_missed(number, model, found))
+    }
+
+    /// Number of the first message of the batch that ends where this backlog begins.
+    pub(super) fn batch_before(self, model: &Model, found: &Conversation) -> Option<u64> {
+        let step = usize::try_from(view_limit(model, found)?).ok()?;
+        (1..self.first).rev().filter(|&number| may_be_missed(number, model, found)).nth(step - 1)
+    }
+
     /// The backlog that remains once all messages up to `number` are shown; `None` if nothing remains.
     pub(super) fn above(self, number: u64) -> Option<Self> {
         (number < self.last).then(|| Self { first: self.first.max(number + 1), ..self })

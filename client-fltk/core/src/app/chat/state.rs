@@ -15,7 +15,7 @@ use crate::app::context::Context;
 use crate::app::describe::{conversations, messages, rooms};
 use crate::app::strings;
 use crate::command::{Answer, Command, Failure};
-use crate::model::{Contact, Conversation, Delta, Message, MessageSource, Model, Spans, Write, is_orphaned};
+use crate::model::{Contact, Conversation, Delta, LinkState, Message, MessageSource, Model, Spans, Write, is_orphaned};
 
 /// Messages that one request fetches, which is enough for several screens.
 pub const PAGE: u64 = 200;
@@ -61,10 +61,12 @@ pub struct Chat {
     /// While this is set, the rows are only those of the thread.
     pub(super) thread: Option<Thread>,
     pub(super) pin: NewestPin,
-    /// Set if the conversation was opened before the device had finished its sync: the first message number of the
+    /// Set until the device has finished its sync, at the start or after an outage: the first message number of the
     /// newest batch that the view limit has let through. Messages that this sync brings count as missed, and not as
     /// live.
     catching_up_from: Option<u64>,
+    /// Number of the newest message before the changes that are being handled.
+    newest_before: u64,
     /// Quoted messages that could not be fetched, by number.
     pub(super) missing_quotes: BTreeMap<u64, MissingQuote>,
     /// The request for a page, with the number below which it ends.
@@ -136,10 +138,10 @@ impl Chat {
             chat.catching_up_from = (!model.synced).then_some(unread_from);
         }
         if let Some(marked) = conversations::marked_unread(model, id)
-            && chat.new_from.is_none_or(|first| first > *marked.start())
+            && chat.new_from.is_none_or(|first| first > marked.first)
         {
-            chat.new_from = Some(*marked.start());
-            chat.new_count = marked.end() - marked.start() + 1;
+            chat.new_from = Some(marked.first);
+            chat.new_count = marked.count;
         }
         chat.refresh(model, out);
         chat.ask_cluster(model, out);
@@ -421,6 +423,7 @@ impl Chat {
                 }
                 // A node that has regained a majority may now be able to supply the messages that failed to load.
                 Delta::Link(link) if link.has_majority() => self.retry_missing(),
+                Delta::Link(link) if link.state != LinkState::Online => self.begin_outage(model),
                 _ => {}
             }
         }
@@ -432,6 +435,19 @@ impl Chat {
         self.retry_missing();
         self.refresh(model, out);
         self.ask_cluster(model, out);
+    }
+
+    /// Lets the view limit apply to the messages that arrive until the next sync has ended.
+    fn begin_outage(&mut self, model: &Model) {
+        let Some(found) = model.conversations.get(&self.id).filter(|_| self.catching_up_from.is_none()) else { return };
+        self.catching_up_from = match self.backlog {
+            None => Some(self.newest_before + 1),
+            Some(backlog) if backlog.holds_all_upto(self.newest_before, model, found) => {
+                backlog.batch_before(model, found)
+            }
+            // A backlog is one range, so it cannot grow past messages of others that are shown below it.
+            Some(_) => None,
+        };
     }
 
     fn retry_missing(&mut self) {
@@ -455,6 +471,7 @@ impl Chat {
         self.loaded.cut(found.cleared);
         self.selected.retain(|&number| messages::find(model, self.id, number).is_some());
         self.refresh_backlog(model, found);
+        self.newest_before = found.last_number;
         self.check_target(model, out);
         self.fetch_quotes(found, out);
         if let Some(thread) = &mut self.thread {

@@ -1,7 +1,6 @@
 //! Order of the conversation list, and the texts that describe a conversation.
 
 use std::cmp::Reverse;
-use std::ops::RangeInclusive;
 
 use wire::v2::Request;
 use wire::v2::request::{Hide, MarkUnread, Pin};
@@ -84,18 +83,32 @@ pub fn has_unread(model: &Model, conversation: u64) -> bool {
     model.unread(conversation) > 0 || model.is_marked_unread(conversation)
 }
 
-/// The numbers of the messages that the user has marked with "Mark unread from here", up to the newest.
-pub fn marked_unread(model: &Model, conversation: u64) -> Option<RangeInclusive<u64>> {
+/// The messages that the user has marked with "Mark unread from here".
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct MarkedUnread {
+    /// Number of the first one.
+    pub first: u64,
+    /// How many messages of others there are from that one on. It is at least 1, because the mark itself counts.
+    pub count: u64,
+}
+
+/// What the user has marked with "Mark unread from here", if anything.
+pub fn marked_unread(model: &Model, conversation: u64) -> Option<MarkedUnread> {
     let first = model.record(MarkUnread::FROM_TABLE, conversation);
-    let last = model.conversations.get(&conversation)?.last_number;
-    (model.is_marked_unread(conversation) && has_message(model, conversation, first)).then_some(first..=last)
+    let found = model.conversations.get(&conversation)?;
+    if !model.is_marked_unread(conversation) || !has_message(model, conversation, first) {
+        return None;
+    }
+    let held = found.messages.range(first..).map(|(_, message)| message);
+    let uncounted = held.filter(|it| it.sender == model.me() || it.deleted || it.notice.is_some()).count() as u64;
+    Some(MarkedUnread { first, count: (found.last_number + 1).saturating_sub(first + uncounted).max(1) })
 }
 
 /// Text of the badge of a conversation, such as `3` or `99+`; `None` if nothing is unread.
 pub fn unread_badge(model: &Model, conversation: u64) -> Option<String> {
     let unread = model.unread(conversation);
     let marked = match marked_unread(model, conversation) {
-        Some(numbers) => numbers.end() - numbers.start() + 1,
+        Some(marked) => marked.count,
         None => model.is_marked_unread(conversation).into(),
     };
     match marked {

@@ -199,6 +199,10 @@ impl Panel {
         self.entries.iter().any(|entry| entry.screen.as_ref() == Some(screen))
     }
 
+    pub(in crate::app) fn shows_recovery_codes(&self) -> bool {
+        matches!(self.screen(), Some(Screen::RecoveryCodes(_)))
+    }
+
     /// Whether an input only sends a write from a page that already waits for one, as a double click does.
     pub(in crate::app) fn writes_again(&self, input: &Input) -> bool {
         let is_write = matches!(

@@ -144,8 +144,12 @@ impl Workspace {
         // A page that was waiting for a server can navigate at any moment. That must not dismiss a question about
         // logging out or quitting.
         self.question.take_if(|asked| !matches!(asked.question, Question::LogOut { .. } | Question::Quit(_)));
+        let may_have_linked = self.panel.is_showing(&Screen::LinkDevice);
         self.panel.truncate(kept.pages, out);
         self.settings.take_if(|_| !kept.settings);
+        if let Some(settings) = self.settings.as_mut().filter(|_| may_have_linked) {
+            settings.fetch_devices(out);
+        }
         if uncovers_a_page {
             self.panel.reload_top(cx, out);
         }

@@ -198,6 +198,10 @@ impl App {
 
     /// If the last login has reported a password reset, opens the warning about it. The warning is shown only once.
     fn warn_of_password_reset(&mut self) {
+        // The warning's buttons would close the codes, which cannot be shown again.
+        if self.panel().shows_recovery_codes() {
+            return;
+        }
         let time_ms = std::mem::take(&mut self.model.reset_ms);
         let Parts { cx, workspace, out, .. } = self.parts();
         if time_ms != 0 {

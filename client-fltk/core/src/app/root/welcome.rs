@@ -113,8 +113,7 @@ impl App {
             self.session.new_user = Some(NewUser::new(Vec::new()));
         }
         // The recovery codes are shown only once, so the room waits until the user has closed them.
-        let shows_codes = matches!(self.panel().screen(), Some(Screen::RecoveryCodes(_)));
-        if self.session.new_user.is_none() || self.page() != Page::Main || shows_codes {
+        if self.session.new_user.is_none() || self.page() != Page::Main || self.panel().shows_recovery_codes() {
             return;
         }
         let is_at_start =

@@ -309,6 +309,11 @@ impl Workspace {
             (Question::DiscardEdit(mode), _) => self.composers.discard_edit(mode, cx, out),
             (Question::DiscardInput { destination, .. }, _) => self.go_without_asking(destination, cx, out),
             (Question::LogOut { .. }, _) => _ = out.send(Command::LogOut),
+            (Question::DeleteAccount(_), _) => {
+                if let Some(settings) = &mut self.settings {
+                    settings.delete_account(out);
+                }
+            }
             (Question::NewPin(link), _) => out.push(Cmd::TrustPin(link)),
             (Question::Quit(loss), _) => self.quitting = Some(Quitting { accepted_loss: Some(loss) }),
         }
@@ -375,7 +380,7 @@ impl Workspace {
             self.reconsider_quit(effect, cx, out);
         }
         if let Some(settings) = &mut self.settings {
-            settings.handle_reply(reply, cx.now_ms, out);
+            settings.handle_reply(reply, cx.model, out);
         }
         self.panel.handle_reply(reply, cx, out);
     }
@@ -387,7 +392,7 @@ impl Workspace {
         }
         self.composers.handle_connected(out);
         if let Some(settings) = &mut self.settings {
-            settings.handle_connected(out);
+            settings.fetch_devices(out);
         }
         self.panel.reload_top(cx, out);
     }

@@ -10,7 +10,7 @@ use crate::admin::Policy;
 use crate::app::calls::{CallSound, Input};
 use crate::app::chat::RowId;
 use crate::app::{Action, Cmd, Msg, Preferences};
-use crate::call::{MediaCommand, MediaEvent, Source};
+use crate::call::{CaptureError, MediaCommand, MediaEvent, Source};
 use crate::command::{Answer, Command, Failure};
 use crate::model::tests::{BO, CHAT, ME, message, streamed};
 use crate::model::{Delta, Link, LinkState, Message, Role};
@@ -145,6 +145,19 @@ fn tap_that_meets_the_card_of_a_failed_call_does_not_call_again() {
     let retry = window.receive([Delta::Signal(busy)]).app.ended_call().unwrap().retry.unwrap();
     assert!(!captures(window.input(retry.clone())));
     assert!(captures(window.read_question().input(retry)));
+}
+
+#[test]
+fn video_call_is_tried_again_with_the_camera() {
+    let mut window = browser();
+    window.input(Input::Start { conversation: CHAT, video: true });
+    window.input(Input::Media(MediaEvent::CaptureFailed { source: Source::Microphone, error: CaptureError::Denied }));
+    window.read_question().input(Input::Retry);
+    let captures_camera = |window: &Window| has_media_command(window, MediaCommand::Capture { source: Source::Camera });
+    assert!(
+        captures_camera(&window)
+            || captures_camera(window.input(Input::Media(MediaEvent::Captured { source: Source::Microphone })))
+    );
 }
 
 #[test]

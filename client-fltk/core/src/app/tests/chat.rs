@@ -5,7 +5,7 @@ use std::iter::successors;
 
 use proptest::prelude::*;
 
-use super::window::{Window, lab, link, offline, room_summary};
+use super::window::{Window, disconnected, lab, link, offline, room_summary};
 use crate::app::chat::{Chat, Input, RowContent, RowId};
 use crate::app::describe::conversations::presence;
 use crate::app::describe::messages::{excerpt, preview};
@@ -93,6 +93,27 @@ fn view_limit_holds_missed_messages_back_but_not_live_ones() {
     assert_eq!(window.input(Input::ShowBacklog).chat().backlog_label(), "Show 3 more (4 waiting)");
     assert_eq!(window.input(Input::ShowBacklog).chat().backlog_label(), "Show 1 more (1 waiting)");
     assert_eq!(rows(window.input(Input::ShowBacklog)), Vec::from_iter(messages(1..=11)));
+}
+
+#[test]
+fn view_limit_holds_back_what_was_missed_during_an_outage() {
+    let reconnect = |window: &mut Window, missed: std::ops::RangeInclusive<u64>| {
+        window.receive([disconnected()]).receive([link(LinkState::Online)]);
+        let synced = Delta::Cursor { cursor: *missed.end(), synced: true };
+        window.receive(missed.map(|number| streamed(number, BO)).chain([synced]));
+    };
+    let mut window = Window::with_messages(1);
+    set_view_limit(&mut window, 3).open(CHAT);
+    reconnect(&mut window, 2..=11);
+    assert_eq!(rows(&window), Vec::from_iter((1..=4).map(RowId::Message).chain([RowId::Backlog])));
+    assert_eq!(window.chat().backlog_label(), "Show 3 more (7 waiting)");
+    assert_eq!(window.input(Input::Seen(11)).asked(), [&Command::MarkRead { conversation: CHAT, upto: 4 }]);
+
+    reconnect(&mut window, 12..=13);
+    assert_eq!(window.chat().backlog_label(), "Show 3 more (9 waiting)");
+    assert_eq!(rows(window.receive([streamed(14, BO)]))[4..], [RowId::Backlog, RowId::Message(14)]);
+    reconnect(&mut window, 15..=15);
+    assert!(rows(&window).contains(&RowId::Message(14)), "what was shown stays");
 }
 
 #[test]

@@ -98,7 +98,7 @@ fn conversation_that_is_marked_unread_from_a_message_opens_there() {
     assert_eq!(window.writes(), [&Command::mark_unread(CHAT, true, ME), &Command::mark_unread_from(CHAT, 3)]);
     assert!(window.app.chat().is_none());
 
-    store_records(&mut window).receive([streamed(6, BO)]);
+    store_records(&mut window).receive([streamed(6, ME), streamed(7, BO)]);
     assert_eq!(window.app.sidebar().entry(CHAT).unwrap().unread.unwrap(), "4");
     assert_eq!(window.open(CHAT).chat().chat.divider_above(), Some(3));
     assert_eq!(window.chat().divider(), "4 new");

@@ -4,12 +4,12 @@ use std::assert_matches;
 
 use wire::v2::Request;
 
-use super::window::Window;
+use super::window::{Window, finds_people};
 use crate::app::Destination;
 use crate::app::panel::{Field, RowKind};
 use crate::command::Answer;
-use crate::model::tests::{BO, CHAT, ME, message};
-use crate::model::{Message, Role};
+use crate::model::tests::{BO, CHAT, ME, message, person};
+use crate::model::{Message, Person, Role};
 
 fn search(typed: &str) -> Window {
     let mut window = Window::in_room(Role::Member);
@@ -30,6 +30,20 @@ fn sender_whom_the_device_does_not_know_is_looked_up() {
     assert_eq!(asked(window.find_people(&[70, 7])), Some(("key", 7, 0)));
     assert!(window.fill(Field::Filter, "key from:u8").find_people(&[80]).reads().is_empty());
     assert!(window.status().contains("u8"));
+}
+
+#[test]
+fn sender_is_found_by_a_part_of_the_name_that_only_one_person_has() {
+    let named = |user, nickname: &str| Person { nickname: nickname.into(), ..person(user) };
+    let found = |people: Vec<Person>| Ok(Answer::People { total: people.len() as u64, people, stale: false });
+    for typed in ["Jürgen", "jurgen", "MÜLLER"] {
+        let mut window = search(&format!("key from:{typed}"));
+        window.answer(finds_people, found(vec![named(7, "Jürgen Müller"), named(8, "Jürgensen")]));
+        assert_eq!(asked(&window), Some(("key", 7, 0)), "{typed}");
+    }
+    let mut window = search("from:Jürgen");
+    window.answer(finds_people, found(vec![named(7, "Jürgen Müller"), named(8, "Jürgen Roth")]));
+    assert!(window.reads().is_empty() && window.status().contains("Jürgen"));
 }
 
 #[test]

@@ -6,7 +6,7 @@ use wire::v2::{Code, Request};
 
 use super::window::{Window, disconnected, link, offline, refused};
 use crate::app::settings::{Input, PasswordForm, Setting, Settings};
-use crate::app::{Destination, Msg, Page, Question, Screen, Tab, strings};
+use crate::app::{Cmd, Destination, Msg, Page, Question, Screen, Tab, strings};
 use crate::command::{Answer, Command, ListedDevice, Lost};
 use crate::model::{Delta, LinkState};
 
@@ -66,24 +66,19 @@ fn password_form_opens_on_request_and_stays_until_its_reply() {
 }
 
 #[test]
-fn cancelled_deletion_has_to_be_confirmed_anew() {
-    let toggle = || Input::Toggle(PasswordForm::DeleteAccount);
+fn account_is_deleted_only_from_the_dialog_that_shows_the_loss() {
     let delete = || Input::DeleteAccount("secret".into());
-    let mut window = in_settings();
-    window.input(toggle()).input(delete()).answer_last(Ok(Answer::Lost(Lost::default())));
-    window.input(toggle()).input(toggle()).read_question().input(delete());
-    assert_matches!(window.asked()[..], [Command::DeleteAccount { confirm: false, .. }]);
-}
-
-#[test]
-fn account_deletion_shows_the_loss_before_confirming() {
-    let delete = || Input::DeleteAccount("secret".into());
+    let loss = Ok(Answer::Lost(Lost { count: 4, ..Lost::default() }));
     let mut window = in_settings();
     assert_matches!(window.input(delete()).asked()[..], [Command::DeleteAccount { confirm: false, .. }]);
-    window.answer_last(Ok(Answer::Lost(Lost { count: 4, ..Lost::default() })));
-    assert_eq!(settings(&window).loss().unwrap().count, 4);
-    assert!(window.input(delete()).asked().is_empty(), "nobody can have read it");
-    assert_matches!(window.read_question().input(delete()).asked()[..], [Command::DeleteAccount { confirm: true, .. }]);
+    let question = window.answer_last(loss.clone()).app.question().unwrap();
+    assert!(!question.is_of_chat() && question.wording().text.contains("4 unread messages"));
+    assert!(window.input(Msg::Confirm).asked().is_empty(), "nobody can have read it");
+
+    window.read_question().input(Msg::Back).input(Msg::Confirm);
+    assert_matches!(window.input(delete()).asked()[..], [Command::DeleteAccount { confirm: false, .. }]);
+    window.answer_last(loss).read_question().input(Msg::Confirm);
+    assert_matches!(window.asked()[..], [Command::DeleteAccount { confirm: true, .. }]);
     window.receive([Delta::Wipe]);
     assert!(window.app.page() == Page::Login && window.app.settings().is_none());
 }
@@ -105,6 +100,23 @@ fn revoked_device_does_not_come_back_with_an_older_list() {
     window.input(Input::Revoke(3)).answer_last(Ok(Answer::Done)).answer(lists_devices, Ok(devices(&[1])));
     window.input(Msg::Answered(older, Ok(devices(&[1, 3]))));
     assert_eq!(settings(&window).devices().unwrap().len(), 1);
+}
+
+#[test]
+fn device_that_was_just_linked_is_listed() {
+    let mut window = in_settings();
+    window.answer(lists_devices, Ok(devices(&[1]))).input(Screen::LinkDevice).input(Msg::Back);
+    window.answer(lists_devices, Ok(devices(&[1, 2])));
+    assert_eq!(settings(&window).devices().unwrap().len(), 2);
+}
+
+#[test]
+fn recovery_codes_can_be_saved_and_no_warning_covers_them() {
+    let mut window = Window::logged_in();
+    window.input(Screen::RecoveryCodes("aaaa\nbbbb".into())).receive([Delta::PasswordReset(1)]);
+    window.choose(strings::SAVE.tr());
+    assert_matches!(&window.cmds[..], [Cmd::SaveText { text, .. }] if &**text == "aaaa\nbbbb\n");
+    assert_eq!(window.choose(strings::DONE.tr()).form().title, strings::YOUR_PASSWORD_WAS_RESET.tr());
 }
 
 #[test]

@@ -3,12 +3,13 @@
 use wire::v2::Code;
 use wire::v2::request::{Method, SecurityEvent};
 
-use crate::app::base::{Action, Destination, Intent, Output, Reply, Request, Tab};
+use crate::app::base::{Action, Cmd, Destination, Intent, Output, Reply, Request, Tab};
 use crate::app::context::Context;
 use crate::app::panel::form::RowKind;
-use crate::app::panel::page::{Content, Event, Page, Row};
+use crate::app::panel::page::{Content, Event, Page, Row, Update};
 use crate::app::strings;
 use crate::command::{Answer, Command, Failure};
+use crate::icon::Icon;
 use crate::model::{self, Model, Text};
 use crate::qr::QrCode;
 
@@ -70,7 +71,23 @@ impl Page for RecoveryCodes {
             Row::text(strings::RECOVERY_CODES_ABOUT.tr()),
             Row::quote(&self.0, strings::RECOVERY_CODES.tr()),
             Row::button(strings::COPY_CODES.tr(), Action::Copy(self.0.clone())),
+            Row::link(strings::SAVE.tr(), Self::press(SaveCodes)).with_icon(Icon::Download),
+            Row::back(strings::DONE.tr()),
         ])
+    }
+}
+
+pub(in crate::app::panel) struct SaveCodes;
+
+impl Update for RecoveryCodes {
+    type Input = SaveCodes;
+
+    fn update(&mut self, SaveCodes: SaveCodes, _: Context<'_>, out: &mut Output) -> Option<Event> {
+        out.push(Cmd::SaveText {
+            name: "samira-recovery-codes.txt".to_owned(),
+            text: format!("{}\n", &*self.0).into(),
+        });
+        None
     }
 }
 

@@ -6,7 +6,7 @@ use crate::app::describe::conversations;
 use crate::app::filters::{self, FilterError, Named, Word};
 use crate::app::strings;
 use crate::command::MessageSearch;
-use crate::model::{Model, Person, only};
+use crate::model::{Model, Person};
 
 /// Why a text is not a valid query.
 pub(super) enum Invalid {
@@ -53,12 +53,12 @@ pub(super) fn hint(text: &str) -> Option<&'static str> {
     from_unfinished.nth(1).map(|_| strings::FILTER_WITHOUT_VALUE.tr())
 }
 
-/// The user with this user name, or else the only one of those `looked_up` who has it as a display name.
+/// The user with this user name, or else the only one of those `looked_up` who has it in their display name.
 fn sender(name: &str, looked_up: &[Person], model: &Model) -> Option<u64> {
     let person = model
         .person_typed(name)
         .or_else(|| looked_up.iter().find(|person| collide(name, &person.username)))
-        .or_else(|| only(looked_up.iter().filter(|person| collide(name, &person.nickname))));
+        .or_else(|| filters::sender_among(name, looked_up));
     person.map(|person| person.user).or(name.eq_ignore_ascii_case("me").then(|| model.me()))
 }
 

@@ -45,7 +45,7 @@ impl Search {
                 return Some(Status::info(strings::unknown_sender(&name)).into());
             }
             Err(Invalid::Sender(name)) => {
-                self.sender_lookup.ask(Command::find_people(&(name + "*"), 0, PEOPLE_PER_REPLY_MAX as u64), out);
+                self.sender_lookup.ask(Command::find_people(&name, 0, PEOPLE_PER_REPLY_MAX as u64), out);
             }
             Err(Invalid::Filter(why)) => return Some(Status::info(why).into()),
         }
