@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::boxes::{Atom, body_of, children};
+use super::atoms::{Atom, body_of, children};
 use super::scan::{Scan, Source, big_endian};
 use super::tracks::{Content, read_table};
 

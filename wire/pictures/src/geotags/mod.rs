@@ -6,6 +6,7 @@
 //!
 //! `client-fltk/python/samira/_geotags.py` does the same, and must give the same bytes.
 
+mod atoms;
 mod avchd;
 mod boxes;
 mod exif;
