@@ -21,8 +21,8 @@ pub(crate) const FILTER: &str = "node=info";
 /// Lines from the end of the trace that are shown with a failure.
 const TAIL_LINES: usize = 50;
 
-/// CPU seconds after which a run counts as an infinite loop. A normal run takes less than one.
-const PROCESSOR_S_MAX: u64 = 20;
+/// CPU seconds after which a run counts as an infinite loop. Five nodes with rooms, alarms and a rollback can take 25.
+const PROCESSOR_S_MAX: u64 = 90;
 
 /// Allocator settings: one heap in huge pages that never shrinks. Otherwise a short-lived process spends much of its
 /// time on page faults.

@@ -34,7 +34,7 @@ impl<'a> Viewer<'a> {
             Reply::Messages(page) => page.messages.iter().try_for_each(|message| self.message(message, page.cursor)),
             Reply::Revisions(page) => {
                 page.messages.iter().try_for_each(|message| self.message(message, page.cursor))?;
-                page.deleted.iter().try_for_each(|deleted| self.deleted(deleted).or_else(|_| self.erasure(deleted)))
+                page.deleted.iter().try_for_each(|deleted| self.erasure((deleted.conversation, deleted.number)))
             }
             Reply::Found(found) => {
                 // A reply has no change number, but it is no older than any of its hits.
@@ -91,7 +91,7 @@ impl<'a> Viewer<'a> {
     }
 
     /// Checks the news that a message was deleted.
-    pub(crate) fn deletion(self, (id, number): Position) -> Result<()> {
+    fn deletion(self, (id, number): Position) -> Result<()> {
         let Some(room) = self.room(id)? else { return Ok(()) };
         let deleted = room.message(number).and_then(|posted| posted.deleted);
         let deleted = deleted.with_context(|| format!("numbers are dense: nobody has deleted {number} of {id}"))?;
@@ -103,18 +103,15 @@ impl<'a> Viewer<'a> {
         Ok(())
     }
 
-    /// Checks the news for a former member that a message from their time was deleted.
-    fn erasure(self, &Deleted { id, conversation, number }: &Deleted) -> Result<()> {
-        let Some(room) = self.room(conversation)? else { return Ok(()) };
-        let is_deleted = room.message(number).is_some_and(|posted| posted.deleted == Some(id));
-        ensure!(is_deleted, "numbers are dense: nobody has deleted {number} of {conversation} at {id}");
-        let sent = self.rooms.versions.of((conversation, number)).next().map_or(0, |(first, _)| first.since);
-        ensure!(
-            room.could_see(self.user, number, sent, u64::MAX) && room.has_ever_left(self.user),
-            "a room reveals only what a member may see: {} has the deletion of {number} of {conversation}",
-            self.user
-        );
-        Ok(())
+    /// Checks the news of a deletion that a former member may get too, if the message is from their time.
+    pub(crate) fn erasure(self, position @ (id, number): Position) -> Result<()> {
+        let Some(room) = self.room(id)? else { return Ok(()) };
+        let is_deleted = room.message(number).is_some_and(|posted| posted.deleted.is_some());
+        let sent = self.rooms.versions.of(position).next().map_or(0, |(first, _)| first.since);
+        if is_deleted && room.has_ever_left(self.user) && room.could_see(self.user, number, sent, u64::MAX) {
+            return Ok(());
+        }
+        self.deletion(position)
     }
 
     fn changes(self, changes: &Changes<'_>) -> Result<()> {

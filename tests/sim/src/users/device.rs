@@ -545,7 +545,7 @@ fn check_room_delta(user: u64, delta: &Delta) -> Result<()> {
         Delta::Message { conversation, message, .. } if !message.deleted => {
             viewer.text((*conversation, message.number), &message.text, 0)
         }
-        Delta::Deleted { conversation, number } => viewer.deletion((*conversation, *number)),
+        Delta::Deleted { conversation, number } => viewer.erasure((*conversation, *number)),
         _ => Ok(()),
     }
 }
