@@ -129,7 +129,7 @@ pub fn sender_among<'p>(typed: &str, people: &'p [Person]) -> Option<&'p Person>
         let key = search_key(&person.nickname);
         typed_key.split(' ').all(|typed| key.split([' ', '-']).any(|word| word == typed))
     };
-    // A full page may lack a namesake.
+    // Somebody else with these words may be on the next page.
     let by_words = || only(people.iter().filter(has_words)).filter(|_| people.len() < PEOPLE_PER_REPLY_MAX);
     only(people.iter().filter(|person| collide(typed, &person.nickname))).or_else(by_words)
 }
