@@ -196,12 +196,23 @@ impl Client {
 
     /// Waits until this device has caught up with the node.
     pub(crate) fn connect(&mut self) -> Result<(), CliError> {
-        let online = self.wait(|client| {
+        self.connect_within(self.timeout)
+    }
+
+    /// Connects, but gives up after `patience` unless a server has answered by then. On a slow link, the handshakes alone
+    /// take seconds.
+    fn connect_within(&mut self, patience: Duration) -> Result<(), CliError> {
+        let has_caught_up = |client: &Self| {
             client.check_login()?;
             Ok(client.model.link.state == LinkState::Online && client.model.synced)
-        })?;
-        if !online {
-            return Err(self.unreachable());
+        };
+        if !self.wait_within(patience, has_caught_up)? {
+            if !self.has_reached_a_server() {
+                return Err(self.unreachable_after(patience));
+            }
+            if !self.wait_within(self.timeout.saturating_sub(patience), has_caught_up)? {
+                return Err(self.unreachable());
+            }
         }
         if self.model.failed_logins > 0 && !self.is_attached() {
             warn(failed_logins(self.model.failed_logins));
@@ -236,19 +247,8 @@ impl Client {
     /// Connects as [`Client::connect`] does. If the data on disk `is_enough`, a missing server or login is no error,
     /// and its reason is returned. A server must then be reached within [`OFFLINE_FALLBACK_TIMEOUT`].
     pub(crate) fn connect_unless(&mut self, is_enough: bool) -> Result<Option<String>, CliError> {
-        let timeout = self.timeout;
-        if is_enough {
-            self.timeout = timeout.min(OFFLINE_FALLBACK_TIMEOUT);
-        }
-        let mut connected = self.connect();
-        let time_left = timeout.saturating_sub(self.timeout);
-        // On a slow link, the handshakes alone take that long.
-        if matches!(connected, Err(CliError::Unreachable(_))) && self.has_reached_a_server() && !time_left.is_zero() {
-            self.timeout = time_left;
-            connected = self.connect();
-        }
-        self.timeout = timeout;
-        match connected {
+        let patience = if is_enough { self.timeout.min(OFFLINE_FALLBACK_TIMEOUT) } else { self.timeout };
+        match self.connect_within(patience) {
             Ok(()) => Ok(None),
             Err(CliError::Unreachable(why) | CliError::NotLoggedIn(why)) if is_enough && !self.model.is_revoked() => {
                 Ok(Some(why))
@@ -259,8 +259,12 @@ impl Client {
 
     fn has_reached_a_server(&self) -> bool {
         let link = &self.model.link;
-        link.state == LinkState::Online
-            || matches!(&link.state, LinkState::Connecting { address } if *address == link.address)
+        match &link.state {
+            LinkState::Online => true,
+            // The owner of the profile may have had its last answer long ago.
+            LinkState::Connecting { address } => *address == link.address && !self.is_attached(),
+            _ => false,
+        }
     }
 
     /// Connects, or warns that local data is shown. That data is available even without a login.
@@ -281,27 +285,29 @@ impl Client {
     }
 
     pub(crate) fn unreachable(&self) -> CliError {
+        self.unreachable_after(self.timeout)
+    }
+
+    fn unreachable_after(&self, waited: Duration) -> CliError {
         let link = &self.model.link;
         if link.stale && link.state == LinkState::Online {
             return CliError::Unreachable(format!(
-                "{} is reachable, but the cluster has no majority, so nothing can be stored now (waited {:?})",
-                link.address, self.timeout
+                "{} is reachable, but the cluster has no majority, so nothing can be stored now (waited {waited:?})",
+                link.address
             ));
         }
         let why = match (link.why(), &link.state) {
             (Some(why), _) => why.to_owned(),
             (_, LinkState::Connecting { address }) if *address == link.address => {
                 return CliError::Unreachable(format!(
-                    "{address} is reachable but did not answer within {:?}; the cluster may have no majority",
-                    self.timeout
+                    "{address} is reachable but did not answer within {waited:?}; the cluster may have no majority"
                 ));
             }
             (_, LinkState::Connecting { address }) => format!("{address} does not answer"),
             _ => "the node did not answer in time".to_owned(),
         };
         CliError::Unreachable(format!(
-            "no server reached within {:?}: {why}. If all servers have moved, give the new client link with --connect",
-            self.timeout
+            "no server reached within {waited:?}: {why}. If all servers have moved, give the new client link with --connect"
         ))
     }
 

@@ -22,6 +22,10 @@ pub(crate) struct Output {
 }
 
 impl Output {
+    pub(crate) fn new(json: bool) -> Self {
+        Self { json, pending: String::new() }
+    }
+
     /// Appends a line.
     pub(crate) fn line(&mut self, line: &str) {
         self.pending.push_str(line);

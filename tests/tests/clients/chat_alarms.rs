@@ -224,31 +224,38 @@ fn alarms_overtake_a_rate_limited_backlog() {
 
 #[test]
 fn alarm_that_was_reported_as_failed_is_never_sent_later() {
-    let (cluster, [ann, bob, carol]) = signed_up(1, ["ann", "bob", "carol"]);
-    create_alarm_room(&cluster, &ann, &["ship", "bob", "carol"], "roll-call");
+    let (cluster, [ann, bob, carol, dave]) = signed_up(1, ["ann", "bob", "carol", "dave"]);
+    create_alarm_room(&cluster, &ann, &["ship", "bob", "carol", "dave"], "roll-call");
+    // Dave's profile does not know the room, so his alarm never reaches the outbox.
     run(&bob, "room list").done();
     // With a live connection, the alarm gets a sequence number and reaches the socket of the frozen server.
     let tail = Tail::start(&carol, &["tail", "--json"]);
     next_object(&tail.lines, "notice");
+    // This waits until the device has caught up.
+    run(&carol, "room list").done();
     let node = &cluster.nodes[0];
     node.freeze();
 
+    // This one goes first and alone, because the device gives the connection up after eight seconds.
+    let mut on_its_way = Raising::start(&carol, &["ship"]);
+    wait_until("the alarm to leave the device", || column(&carol, "outbox", "outgoing", "state") == ["sent"]);
     let mut timed_out = Raising::start(&ann, &["ship", "--timeout", "8s"]);
     let mut interrupted = Raising::start(&bob, &["ship"]);
-    let mut on_its_way = Raising::start(&carol, &["ship"]);
+    let mut unqueued = Raising::start(&dave, &["ship"]);
     timed_out.wait_for_warning();
-    for raising in [&mut interrupted, &mut on_its_way] {
+    for raising in [&mut interrupted, &mut on_its_way, &mut unqueued] {
         raising.wait_for_warning();
         raising.process.signal(Signal::INT);
     }
     interrupted.fails(UNREACHABLE, "unreachable", "withdrawn");
+    unqueued.fails(UNREACHABLE, "unreachable", "withdrawn");
     on_its_way.fails(UNREACHABLE, "outcome_unknown", "not be sent again");
     timed_out.fails(UNREACHABLE, "unreachable", "withdrawn");
 
     drop(tail);
     node.kill();
     node.start(None);
-    for person in [&ann, &bob, &carol] {
+    for person in [&ann, &bob, &carol, &dave] {
         // A device's writes are applied in order, so this one would follow the alarm.
         run(person, "send room:ship back").done();
     }

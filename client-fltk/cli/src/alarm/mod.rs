@@ -5,6 +5,7 @@ mod history;
 mod raise;
 mod roll_call;
 mod show;
+mod signals;
 mod wait;
 pub(crate) mod watch;
 

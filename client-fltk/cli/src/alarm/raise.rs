@@ -1,10 +1,9 @@
 //! `chat alarm raise`. The command either reports the alarm as raised, or leaves nothing in the outbox that would raise
 //! it later, because a late alarm is a false alarm.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
 use std::time::Duration;
-use std::{process, thread};
 
 use client_core::app::strings;
 use client_core::command::{Answer, Command, Failure, Ticket};
@@ -14,6 +13,7 @@ use wire::limits::ALARM_TEXT_BYTES_MAX;
 
 use super::args::RaiseArgs;
 use super::show;
+use super::signals::{self, Phase};
 use super::wait::{self, Raised};
 use crate::client::{Client, unexpected_answer};
 use crate::output::{CHAT, Output, warn};
@@ -26,15 +26,6 @@ const WARN_AFTER: Duration = Duration::from_millis(ALARM_WARNING_MS);
 /// Longest time from a signal to the withdrawal of the alarm.
 const SIGNAL_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The exit code that a shell reports for a program that Ctrl-C has ended.
-const INTERRUPTED_EXIT_CODE: i32 = 130;
-
-/// Whether the alarm is in the outbox. A signal must not end the process then, because the next command would send it.
-static IS_SENDING: AtomicBool = AtomicBool::new(false);
-
-/// Whether a signal has arrived while the alarm was in the outbox.
-static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
-
 pub(super) fn run(
     args: &RaiseArgs,
     open: impl Fn() -> Result<Client, CliError>,
@@ -42,13 +33,14 @@ pub(super) fn run(
 ) -> Result<(), CliError> {
     // Before the profile is opened, because the writer of the pipe may be another `chat`.
     let text = if args.text.is_empty() { String::new() } else { input::message(&args.text, true)? };
+    signals::catch(out.json);
     let (client, raised) = warning_unless_sent(args.drill, || raise(args, shortened(&text), &open))?;
 
     let room = title(&client.model, raised.room);
     let mut stored = json::stored(raised.room, raised.number);
     stored["drill"] = args.drill.into();
     out.either(&stored, &format!("raised {} #{} in {room}", show::kind(args.drill), raised.number));
-    if args.wait && !IS_INTERRUPTED.load(Ordering::Relaxed) {
+    if args.wait && !signals::has_arrived() {
         // A script may need the number now. The exit code must still say whether somebody has answered.
         let _ = out.flush();
         return wait::for_answer(client, open, raised, out);
@@ -102,8 +94,7 @@ fn raise(
         return Err(client.unreachable());
     }
 
-    catch_signals();
-    IS_SENDING.store(true, Ordering::Relaxed);
+    signals::enter(Phase::Sending);
     let ticket = client.send(match &args.key {
         Some(key) => Command::raise_alarm_with_key(room, text, key),
         None => Command::raise_alarm(room, text, args.drill),
@@ -113,23 +104,10 @@ fn raise(
         Err(CliError::Detached) => Err(withdraw_after_takeover(client.key(ticket), open)),
         Err(reason) => withdraw(&mut client, ticket, reason),
     };
-    IS_SENDING.store(false, Ordering::Relaxed);
+    signals::enter(Phase::Decided);
     match outcome? {
         Answer::Stored { number, .. } => Ok((client, Raised { room, number })),
         _ => Err(unexpected_answer()),
-    }
-}
-
-fn catch_signals() {
-    let handler = || {
-        if !IS_SENDING.load(Ordering::Relaxed) {
-            process::exit(INTERRUPTED_EXIT_CODE);
-        }
-        IS_INTERRUPTED.store(true, Ordering::Relaxed);
-    };
-    // Raising the alarm matters more than being able to withdraw it.
-    if let Err(error) = ctrlc::set_handler(handler) {
-        warn(format_args!("Ctrl-C will not withdraw the alarm: {error}"));
     }
 }
 
@@ -138,8 +116,8 @@ fn wait_for_reply(client: &mut Client, ticket: Ticket, begun: Clock) -> Result<(
     // Only a write with a key can be withdrawn.
     client.wait(|client| Ok(client.key(ticket).is_some() || client.has_answer(ticket)))?;
     while !client.has_answer(ticket) {
-        if IS_INTERRUPTED.load(Ordering::Relaxed) {
-            return Err(CliError::Unreachable("interrupted before a server had confirmed it".to_owned()));
+        if signals::has_arrived() {
+            return Err(CliError::Unreachable(signals::REASON.to_owned()));
         }
         client.check_login()?;
         if begun.elapsed() >= client.timeout {
@@ -158,9 +136,7 @@ fn withdraw(client: &mut Client, ticket: Ticket, reason: CliError) -> Result<Ans
     client.wait(|client| Ok(client.has_answer(ticket)))?;
     match (client.take_answer(ticket), reason) {
         (Some(Ok(answer)), _) => Ok(answer),
-        (Some(Err(Failure::Cancelled)), CliError::Unreachable(why)) => {
-            Err(CliError::Unreachable(format!("the alarm was withdrawn, and will not be sent later: {why}")))
-        }
+        (Some(Err(Failure::Cancelled)), CliError::Unreachable(why)) => Err(signals::withdrawn(&why)),
         (Some(Err(Failure::Cancelled)), reason) => Err(reason),
         (Some(Err(_)) | None, reason) => Err(unknown_outcome(reason.text())),
     }
