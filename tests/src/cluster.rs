@@ -721,6 +721,31 @@ impl Cluster {
         wait_for("a leader", || self.nodes.iter().position(|node| node.is_running() && node.leads()))
     }
 
+    /// Makes the node `wanted` the leader of a cluster of three. The greatest id wins among equal logs, so the third node
+    /// is made to miss a term.
+    ///
+    /// # Panics
+    /// When that does not succeed in time.
+    pub fn elect(&self, wanted: usize) {
+        wait_until("the wanted leader", || {
+            let leader = self.leader();
+            if leader == wanted {
+                return true;
+            }
+            let behind = (0..3).find(|index| ![wanted, leader].contains(index)).expect("a third node");
+            self.nodes[behind].stop();
+            self.nodes[leader].kill();
+            self.start_together(&[leader]);
+            self.wait_voters(3);
+            self.settle();
+            self.nodes[leader].kill();
+            self.start_together(&[behind]);
+            self.wait_voters(3);
+            self.restart(&[leader]);
+            false
+        });
+    }
+
     /// Waits until another node than `old` leads.
     ///
     /// # Panics

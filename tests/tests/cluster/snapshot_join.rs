@@ -5,7 +5,6 @@ use harness::history::{fill, purge_log, short_log, writer_client};
 use harness::legacy_client::Client;
 use harness::load::Load;
 use harness::usage::resident_bytes;
-use harness::wait_until;
 use wire::codec::Codec;
 
 /// Number of messages in the history, unless `SAMIRA_HISTORY` is set.
@@ -73,14 +72,7 @@ fn leader_without_space_for_a_snapshot_hands_over() {
     purge_log(&Vec::from_iter(&cluster.nodes), &mut writer_client, "scribe");
 
     // A busy machine causes elections.
-    wait_until("the server without space to lead", || {
-        let leader = cluster.leader();
-        if leader != 0 {
-            cluster.nodes[leader].stop();
-            cluster.nodes[leader].start(None);
-        }
-        leader == 0
-    });
+    cluster.elect(0);
     cluster.add_node();
     cluster.nodes[0].wait_printed("cannot create a snapshot of state.db");
     cluster.nodes[0].wait_printed("transferring the leadership, because this server cannot create a snapshot");
