@@ -33,6 +33,8 @@ pub enum RecordId {
     Turn = 9,
     /// The recovery passphrase, which encrypts the backups
     Passphrase = 10,
+    /// The push notifications that wait for a retry, or to be merged with later ones
+    PushBacklog = 11,
 }
 
 impl fmt::Display for RecordId {

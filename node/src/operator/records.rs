@@ -53,7 +53,7 @@ fn consequences(record: RecordId) -> String {
             "Push notifications are off until you set them up again with `{NODE} push`. Web Push then has a new key, so \
              every browser must subscribe again."
         ),
-        RecordId::PushCursor => "The leader saves a new one. No setting is lost.".into(),
+        RecordId::PushCursor | RecordId::PushBacklog => "The leader saves a new one. No setting is lost.".into(),
         RecordId::Directory => {
             format!("Logins with LDAP are off until you set them up again with `{NODE} sign-in ldap`.")
         }

@@ -6,9 +6,11 @@
 //! * [`alarms`]: when an alarm is pushed again, without I/O.
 //! * [`sirens`]: the phones on which the ntfy app has to be told to stop ringing.
 //! * [`queue`]: merging, priorities, retries and backoff, without I/O.
+//! * [`backlog`]: what a new leader has to know of the queue.
 //! * [`request`]: the text of a notification, and its encoding as an HTTP request.
 
 mod alarms;
+mod backlog;
 mod queue;
 mod request;
 mod sender;
@@ -27,6 +29,7 @@ use node_storage::fault::FaultLatch;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, watch};
 
+use self::backlog::Backlog;
 use self::request::{Content, Outcome, RequestBuilder};
 pub use self::request::{DeliveryError, KeysError, decode_keys};
 pub use self::sender::{Counts, Parts};
@@ -101,6 +104,7 @@ impl Push {
     pub fn start(parts: Parts, fault_latch: &FaultLatch) -> Arc<Push> {
         parts.records.register::<Settings>();
         parts.records.register::<Cursor>();
+        parts.records.register::<Backlog>();
         let push = Arc::new(Push {
             outbound: Outbound::new(parts.outbound.clone()),
             parts,
@@ -169,6 +173,10 @@ impl Push {
             let last_change = consensus.queries.run(|reader| reader.last_change()).await?;
             let revision = records.read::<Cursor>().map_err(RecordError::from)?.revision;
             records.write(revision, &Cursor(last_change), &()).await?;
+            let backlog = records.read::<Backlog>().map_err(RecordError::from)?;
+            if backlog.value.is_some() {
+                records.write(backlog.revision, &Backlog::default(), &()).await?;
+            }
         }
         settings::update(records, Some(change)).await
     }

@@ -13,6 +13,8 @@ use node_base::tunables::tunables;
 use node_storage::query::push::Mention;
 use tokio::time::Instant;
 
+use super::backlog::Backlog;
+
 /// Most pushes in the queue, which then takes about 30 MB. Once the queue is half full, it accepts only alarms, direct
 /// messages and mentions. The last quarter is for alarms.
 const ENTRIES_MAX: usize = 100_000;
@@ -143,9 +145,12 @@ pub(super) struct Pending {
     pub(super) numbers: Option<RangeInclusive<u64>>,
     /// The latest messages that mention the user.
     pub(super) mentions: Vec<Mention>,
-    /// The change number after which a new leader has to scan to find these messages again. It is `None` if the push may
-    /// be lost in a failover, because it has been attempted once or is being held back for merging.
+    /// The change number after which a new leader has to scan to find these messages again. It is `None` for alarms,
+    /// which that leader finds by itself.
     pub(super) cursor: Option<u64>,
+    /// Whether the push may wait for long, because it has been attempted once or is being held back for merging. It then
+    /// belongs to the [`Backlog`].
+    pub(super) is_deferred: bool,
     /// When the first attempt to send this push failed; `None` if none has failed.
     pub(super) failed_at: Option<Instant>,
 }
@@ -153,7 +158,15 @@ pub(super) struct Pending {
 impl Pending {
     /// The push about an alarm or its end to one of the devices of `user`.
     pub(super) fn alarm(user: u64) -> Pending {
-        Pending { user, priority: Priority::Alarm, numbers: None, mentions: Vec::new(), cursor: None, failed_at: None }
+        Pending {
+            user,
+            priority: Priority::Alarm,
+            numbers: None,
+            mentions: Vec::new(),
+            cursor: None,
+            is_deferred: false,
+            failed_at: None,
+        }
     }
 
     /// The push that stops the siren on one of the devices of `user`.
@@ -171,6 +184,7 @@ impl Pending {
         let excess = self.mentions.len().saturating_sub(MENTIONS_MAX);
         self.mentions.drain(..excess);
         self.priority = self.priority.min(later.priority);
+        self.cursor = self.cursor.into_iter().chain(later.cursor).min();
     }
 }
 
@@ -249,18 +263,20 @@ fn backoff(failing_for: Duration, retry_after: Option<Duration>) -> Duration {
     exponential.max(requested)
 }
 
-/// What the queue remembers of a push while its HTTP request is in flight.
-#[derive(PartialEq, Eq)]
-struct InFlight {
+/// A push without its messages, as the queue remembers it while its HTTP request is in flight.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Summary {
     key: Key,
     user: u64,
     /// The push's [`Pending::cursor`].
     cursor: Option<u64>,
+    is_deferred: bool,
 }
 
-impl InFlight {
-    fn of(entry: &Entry) -> InFlight {
-        InFlight { key: entry.key, user: entry.pending.user, cursor: entry.pending.cursor }
+impl Summary {
+    fn of(entry: &Entry) -> Summary {
+        let Pending { user, cursor, is_deferred, .. } = entry.pending;
+        Summary { key: entry.key, user, cursor, is_deferred }
     }
 }
 
@@ -271,7 +287,7 @@ pub(super) struct Queue {
     entries: BTreeMap<Key, Entry>,
     /// The state of each push service, by its origin.
     services: BTreeMap<Arc<str>, Service>,
-    in_flight: Vec<InFlight>,
+    in_flight: Vec<Summary>,
     /// When the last request for each key was started. The merge interval of the next push counts from this time.
     last_attempts: BTreeMap<Key, Instant>,
     /// Number of pushes that were given up since the last call of [`Queue::take_dropped`].
@@ -310,14 +326,10 @@ impl Queue {
             Some(&last_attempt) => now.max(last_attempt + pending.priority.merge_interval()),
             None => now,
         };
-        if due > now {
-            // A push that is held back for merging must not hold back the replicated cursor.
-            pending.cursor = None;
-        }
+        pending.is_deferred |= due > now;
 
         if let Some(mut waiting) = self.remove(key) {
             // The new push is more urgent than the waiting one, which is rescheduled unless it is backing off.
-            waiting.pending.cursor = waiting.pending.cursor.or(pending.cursor);
             waiting.pending.merge(pending);
             if waiting.pending.failed_at.is_none() {
                 waiting.due = due;
@@ -355,8 +367,7 @@ impl Queue {
     /// Whether the user has [`REQUESTS_PER_USER_MAX`] requests in flight, or the device has one that must arrive first.
     fn must_wait(&self, entry: &Entry) -> bool {
         let Key { device, subject, .. } = entry.key;
-        let conflicts =
-            |request: &InFlight| request.key.device == device && request.key.subject.conflicts_with(subject);
+        let conflicts = |request: &Summary| request.key.device == device && request.key.subject.conflicts_with(subject);
         let requests_of_user = self.in_flight.iter().filter(|request| request.user == entry.pending.user).count();
         requests_of_user >= REQUESTS_PER_USER_MAX || self.in_flight.iter().any(conflicts)
     }
@@ -364,7 +375,7 @@ impl Queue {
     /// Records that the HTTP request for a push has started.
     pub(super) fn handle_started(&mut self, entry: &Entry, now: Instant) {
         self.service_mut(entry).requests_in_flight += 1;
-        self.in_flight.push(InFlight::of(entry));
+        self.in_flight.push(Summary::of(entry));
         self.last_attempts.insert(entry.key, now);
     }
 
@@ -383,7 +394,7 @@ impl Queue {
         self.end_request(&entry);
         self.service_mut(&entry).handle_failure(entry.pending.user, retry_after, now);
 
-        entry.pending.cursor = None;
+        entry.pending.is_deferred = true;
         let failing_for = now - *entry.pending.failed_at.get_or_insert(now);
         if failing_for >= seconds(RETRY_S_MAX) {
             self.dropped += 1;
@@ -401,16 +412,25 @@ impl Queue {
         self.insert(Entry { due: now + delay, ..entry });
     }
 
-    /// The change number from which a new leader would find all pushes whose first attempt has not ended; `None` if there
-    /// are no such pushes. Pushes that wait for a service that is down are left out, so that an outage does not hold the
-    /// cursor back.
+    /// The change number from which a new leader would find all pushes that are not in the [`Queue::backlog`]; `None` if
+    /// there are no such pushes.
     pub(super) fn cursor(&self) -> Option<u64> {
-        let waiting = self.entries.values().filter_map(|entry| {
-            let cursor = entry.pending.cursor?;
-            (!self.services[&entry.service].is_down()).then_some(cursor)
+        self.unfinished().filter(|push| !push.is_deferred).filter_map(|push| push.cursor).min()
+    }
+
+    /// The pushes that may wait for long, and must therefore not hold the cursor back.
+    pub(super) fn backlog(&self) -> Backlog {
+        let deferred = self.unfinished().filter(|push| push.is_deferred);
+        Backlog::of(deferred.filter_map(|push| Some(((push.key.device, push.key.conversation), push.cursor?))))
+    }
+
+    /// The pushes that wait or are in flight. One that waits for a service that is down counts as deferred.
+    fn unfinished(&self) -> impl Iterator<Item = Summary> {
+        let waiting = self.entries.values().map(|entry| {
+            let is_deferred = entry.pending.is_deferred || self.services[&entry.service].is_down();
+            Summary { is_deferred, ..Summary::of(entry) }
         });
-        let in_flight = self.in_flight.iter().filter_map(|request| request.cursor);
-        waiting.chain(in_flight).min()
+        waiting.chain(self.in_flight.iter().copied())
     }
 
     /// Gives up the pushes that have been due for more than [`RETRY_S_MAX`]. It also frees the memory of idle services,
@@ -435,7 +455,7 @@ impl Queue {
 
     fn end_request(&mut self, entry: &Entry) {
         self.service_mut(entry).requests_in_flight -= 1;
-        let ended = InFlight::of(entry);
+        let ended = Summary::of(entry);
         if let Some(index) = self.in_flight.iter().position(|request| *request == ended) {
             self.in_flight.swap_remove(index);
         }
@@ -481,6 +501,7 @@ mod tests {
                 numbers: Some(number..=number),
                 mentions: Vec::new(),
                 cursor: Some(number),
+                is_deferred: false,
                 failed_at: None,
             };
             self.0.add(Key { device: user, conversation: 1, subject: Subject::Messages }, pending, self.1, || {
@@ -616,6 +637,23 @@ mod tests {
         assert_eq!(queue.run(1, None), [(0, 2, 1..=1)]);
         assert_eq!(queue.run(4000, Some(0))[0].0, 998);
         assert_eq!((queue.0.len(), queue.0.dropped), (0, 1));
+    }
+
+    #[test]
+    fn backlog_names_retries_and_follow_ups_until_they_are_delivered() {
+        let mut queue = Fixture::new();
+        queue.add(1, Personal, 4, "a");
+        queue.run(1, Some(50));
+        queue.add(2, Personal, 5, "a");
+        queue.add(3, Personal, 5, "a");
+        queue.run(1, None);
+        queue.add(2, Personal, 6, "a");
+        let backlog = queue.0.backlog();
+        assert_eq!((queue.0.cursor(), backlog.after), (None, Some(4)));
+        assert_eq!([1, 2, 3].map(|device| backlog.includes(device, 1)), [true, true, false]);
+
+        queue.run(60, None);
+        assert_eq!(queue.0.backlog(), Backlog::default());
     }
 
     #[test]

@@ -8,7 +8,8 @@
 //! * [`Sender::follow_sirens`] queues the pushes that stop the [`Sirens`] of the ntfy app.
 //! * [`Sender::dispatch`] takes the pushes that are due, checks that the user still needs them, and sends them.
 //!
-//! The queue is in memory only. To let the next leader continue, `follow` replicates its progress as the [`Cursor`].
+//! The queue is in memory only. To let the next leader continue, `follow` replicates its progress as the [`Cursor`] and
+//! the [`Backlog`].
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
@@ -41,6 +42,7 @@ use wire::replication::op::Auth;
 use wire::v2::item::MENTION_ALL;
 
 use super::alarms::{Round, Schedule};
+use super::backlog::Backlog;
 use super::queue::{Entry, Key, MENTIONS_MAX, Pending, Priority, Queue, Subject, seconds};
 use super::request::{self, Content, DeliveryError, Outcome, RequestBuilder};
 use super::sirens::{Siren, Sirens, may_have_left_sirens};
@@ -121,8 +123,7 @@ pub(super) struct Failure {
 
 /// The change number after which a new leader starts to look for messages to push.
 ///
-/// Every push for an earlier change has been attempted once, or is a follow-up that was held back for merging, or goes
-/// to a service that is down. After a failover, pushes for later changes may be sent twice.
+/// Every push for an earlier change is done, or is in the [`Backlog`]. After a failover, pushes for later changes may be sent twice.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Cursor(pub(super) u64);
 
@@ -251,6 +252,7 @@ impl Sender<'_> {
     async fn follow(&self) -> Result<!, QueryError> {
         let Parts { clock, consensus, .. } = self.parts;
         let mut scanned = self.starting_point()?;
+        self.inherit_backlog(scanned).await?;
         let mut delayed = DelayedChanges::default();
         let mut applied = consensus.applied.clone();
         let mut next_save = clock.now();
@@ -267,7 +269,7 @@ impl Sender<'_> {
 
             if has_subscriptions {
                 while let Some(upto) = due_change.filter(|&upto| scanned < upto) {
-                    scanned = self.scan(scanned, upto).await?;
+                    scanned = self.scan(scanned, upto, None).await?;
                 }
                 if now >= next_save {
                     next_save = now + seconds(CURSOR_INTERVAL_S);
@@ -388,12 +390,35 @@ impl Sender<'_> {
         }
     }
 
-    /// Replicates the [`Cursor`] if it has moved. `scanned` is the last change whose pushes have been queued.
+    /// Queues the pushes that an earlier leader has deferred, which are about changes up to `cursor`.
+    async fn inherit_backlog(&self, cursor: u64) -> Result<(), QueryError> {
+        let backlog = self.saved_backlog();
+        let mut scanned = backlog.after.unwrap_or(cursor);
+        while scanned < cursor {
+            scanned = self.scan(scanned, cursor, Some(&backlog)).await?;
+        }
+        Ok(())
+    }
+
+    fn saved_backlog(&self) -> Backlog {
+        self.parts.records.read::<Backlog>().ok().and_then(|stored| stored.value).unwrap_or_default()
+    }
+
+    /// Replicates the [`Backlog`] and the [`Cursor`] if they have changed. `scanned` is the last change whose pushes have
+    /// been queued.
     async fn save_cursor(&self, scanned: u64) {
         let records = &self.parts.records;
         // An unreadable cursor is reported by `Records`, and must stay as it is until an operator discards it.
         let Ok(stored) = records.read::<Cursor>() else { return };
         let cursor = self.queue.borrow().cursor().unwrap_or(scanned);
+        let backlog = self.queue.borrow().backlog();
+        // The cursor may pass a push only once the backlog names it.
+        if let Ok(saved) = records.read::<Backlog>()
+            && saved.value.unwrap_or_default() != backlog
+            && records.write(saved.revision, &backlog, &()).await.is_err()
+        {
+            return;
+        }
         if stored.value.is_none_or(|Cursor(saved)| saved != cursor) {
             // If this write fails, the next call tries again.
             _ = records.write(stored.revision, &Cursor(cursor), &()).await;
@@ -402,7 +427,7 @@ impl Sender<'_> {
 
     /// Whether nothing is left to scan, to send or to save for the changes up to `last_change`.
     fn is_idle(&self, scanned: u64, last_change: u64) -> bool {
-        if self.queue.borrow().len() > 0 {
+        if self.queue.borrow().len() > 0 || self.saved_backlog().after.is_some() {
             return false;
         }
         match self.parts.records.read::<Cursor>() {
@@ -413,15 +438,19 @@ impl Sender<'_> {
     }
 
     /// Queues the pushes for one batch of the changes with numbers in `after + 1..=upto`. Returns the number of the last
-    /// change in the batch, which is less than `upto` if more batches are needed.
-    async fn scan(&self, after: u64, upto: u64) -> Result<u64, QueryError> {
+    /// change in the batch, which is less than `upto` if more batches are needed. With `only`, other pushes are left out.
+    async fn scan(&self, after: u64, upto: u64, only: Option<&Backlog>) -> Result<u64, QueryError> {
         let now_ms = self.parts.consensus.clocks.now_ms();
         let (activities, batch_end) = self.reader.activity(after, upto, now_ms.saturating_sub(AGE_MS_MAX))?;
         for (conversation, activity) in activities {
             let now = self.parts.clock.now();
             let priority = self.priority_of(conversation, &activity)?;
             for subscriber in self.reader.subscribers(conversation, None, now_ms)? {
-                let Some(pending) = pending_push(&activity, &subscriber, priority, after) else { continue };
+                if only.is_some_and(|backlog| !backlog.includes(subscriber.device, conversation)) {
+                    continue;
+                }
+                let Some(mut pending) = pending_push(&activity, &subscriber, priority, after) else { continue };
+                pending.is_deferred = only.is_some();
                 let key = Key { device: subscriber.device, conversation, subject: Subject::Messages };
                 self.queue.borrow_mut().add(key, pending, now, || self.service_of(key.device));
             }
@@ -663,6 +692,7 @@ fn pending_push(activity: &Activity, subscriber: &Subscriber, priority: Priority
         numbers: unread_numbers,
         mentions,
         cursor: Some(cursor),
+        is_deferred: false,
         failed_at: None,
     })
 }

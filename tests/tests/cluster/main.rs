@@ -13,6 +13,7 @@ mod membership;
 mod namespaces;
 mod partitioned_leader;
 mod partitions;
+mod push;
 mod quorum_loss;
 mod removal;
 mod restart;
