@@ -34,6 +34,12 @@ const BACKUP_RETRY: Duration = Duration::from_secs(10 * 60);
 /// Interval at which a new server checks whether it has anything to back up yet.
 const BACKUP_FIRST_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Shortest interval between the backups of a new server.
+const RAMP_UP_INTERVAL_MIN: Duration = Duration::from_secs(60);
+
+/// Size of the state above which a new server makes no backups ahead of the plan, because they are no longer cheap.
+const RAMP_UP_BYTES_MAX: u64 = 64 << 20;
+
 /// Niceness of the thread that makes backups in a server, the same as for queries. It holds a snapshot open, and at 15
 /// even a tiny backup took half a minute on a busy machine.
 pub(crate) const BACKUP_NICE: i32 = 7;
@@ -225,6 +231,7 @@ impl Schedule {
         lower_thread_priority(BACKUP_NICE);
         self.review_passphrase();
         let newest = self.inner.superseded(None).ok().and_then(|mut backups| backups.pop());
+        let is_new = newest.is_none();
         let mut wait = self.inner.until_due(newest.as_ref());
         if let Some(newest) = newest {
             self.record(newest);
@@ -249,7 +256,8 @@ impl Schedule {
                     return self.inner.back_up_on_request(&mut extra);
                 }
                 let backup = self.inner.back_up_as_scheduled(pruning)?;
-                due = self.inner.clock.monotonic() + self.inner.plan.every;
+                let now = self.inner.clock.monotonic();
+                due = now + interval(self.inner.plan.every, is_new.then(|| now - started), backup.bytes);
                 extra = None;
                 Ok(backup)
             });
@@ -293,6 +301,15 @@ impl Schedule {
     fn lock(&self) -> MutexGuard<'_, BackupStatus> {
         self.inner.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Time from a backup of `bytes` to the next. `age` is how long the server has run, if it had no backup at its start.
+///
+/// The first backup of a new site is empty, and the site is set up in the hours after it. So the intervals begin short, and
+/// double until they reach the `planned` one.
+fn interval(planned: Duration, age: Option<Duration>, bytes: u64) -> Duration {
+    let ramping_up = age.filter(|_| bytes <= RAMP_UP_BYTES_MAX);
+    ramping_up.map_or(planned, |age| age.max(RAMP_UP_INTERVAL_MIN).min(planned))
 }
 
 /// Checks that backups of the node in the directory `data` can be made as planned.
@@ -556,6 +573,17 @@ mod tests {
         let kinds = ["damaged", "another passphrase", "another cluster", "another CA", "own"];
         let deleted: Vec<_> = (1..).zip(kinds).filter(|&(second, _)| !file(second).exists()).collect();
         assert_eq!(deleted, [(5, "own")]);
+    }
+
+    #[test]
+    fn new_small_site_is_backed_up_at_doubling_intervals() {
+        let day = Duration::from_hours(24);
+        let next = |&age: &Duration| Some(age + interval(day, Some(age), 1 << 20));
+        let minutes =
+            Vec::from_iter(std::iter::successors(Some(Duration::ZERO), next).map(|age| age.as_secs() / 60).take(15));
+        assert_eq!(minutes[..5], [0, 1, 2, 4, 8]);
+        assert_eq!(minutes[14] - minutes[13], 24 * 60);
+        assert_eq!([interval(day, None, 0), interval(day, Some(Duration::ZERO), 1 << 30)], [day; 2]);
     }
 
     #[test]
