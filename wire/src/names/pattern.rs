@@ -1,7 +1,7 @@
 //! Search patterns for names.
 //!
 //! `*` stands for any text, and `?` for one character. A pattern with a wildcard must match the whole name; without one
-//! it matches a substring. All other characters stand for themselves, `%` and `_` included. Case, accents and
+//! it matches a substring, or the beginnings of words in any order. All other characters stand for themselves, `%` and `_` included. Case, accents and
 //! compatibility forms make no difference in any script, because the pattern is compared with the [`search_key`] of a
 //! name. Neither does the kind of apostrophe or hyphen. A pattern also matches a name with which it collides.
 
@@ -25,6 +25,8 @@ const CHARS_MAX: usize = u128::BITS as usize - 1;
 pub struct Pattern {
     text: String,
     longest_literal: String,
+    /// The words of a pattern that has several and no wildcard: people also type the last name first.
+    words: Vec<String>,
     /// Positions at which each character follows.
     chars: BTreeMap<char, u128>,
     /// Positions at which `?` follows.
@@ -54,7 +56,7 @@ impl Pattern {
             let key = search_key(text);
             let piece = key.chars().map(Part::Char);
             let parts: Vec<_> = core::iter::once(Part::Any).chain(piece).chain([Part::Any]).collect();
-            return Pattern::compile(text, &parts);
+            return Pattern::compile(text, &parts).with_words_of(&key);
         }
         let mut parts = Vec::new();
         // Only a typed `*` or `?` is a wildcard. A character that folds to one is not.
@@ -87,6 +89,7 @@ impl Pattern {
         let mut pattern = Pattern {
             text: text.into(),
             longest_literal: longest.collect(),
+            words: Vec::new(),
             chars: BTreeMap::new(),
             ones: 0,
             stars: 0,
@@ -102,6 +105,26 @@ impl Pattern {
             pattern.end <<= u32::from(part != Part::Any);
         }
         pattern
+    }
+
+    fn with_words_of(mut self, key: &str) -> Pattern {
+        let plain: String = key.chars().take(CHARS_MAX).map(plain_punctuation).collect();
+        let words: Vec<String> = plain.split([' ', ',']).filter(|word| !word.is_empty()).map(String::from).collect();
+        if let Some(longest) = words.iter().max_by_key(|word| word.len()).filter(|_| plain.contains([' ', ','])) {
+            self.longest_literal.clone_from(longest);
+            self.words = words;
+        }
+        self
+    }
+
+    /// Whether each of the pattern's words begins a word of the name with this key.
+    fn matches_words(&self, key: &str) -> bool {
+        let begins = |word: &str, in_name: &str| {
+            let mut chars = in_name.chars().map(plain_punctuation);
+            word.chars().all(|c| chars.next() == Some(c))
+        };
+        let in_name = || key[..key.floor_char_boundary(4 * CHARS_MAX)].split(' ');
+        self.words.iter().all(|word| in_name().any(|part| begins(word, part))) && self.words.len() <= in_name().count()
     }
 
     /// The pattern as it was typed.
@@ -130,7 +153,7 @@ impl Pattern {
             let accepting = self.ones | self.chars.get(&plain_punctuation(c)).unwrap_or(&0);
             (reached & accepting) << 1 | reached & self.stars
         });
-        reached & self.end != 0
+        reached & self.end != 0 || (!self.words.is_empty() && self.matches_words(key))
     }
 }
 
@@ -156,6 +179,14 @@ mod tests {
             ("lik", "alice", false),
             ("alice", "alice", true),
             ("alicee", "alice", false),
+            ("diaz cara", "Cara Díaz", true),
+            ("Diaz, C", "Cara Díaz", true),
+            ("diaz,", "Cara Díaz", true),
+            ("cara diaz", "Cara Maria Díaz", true),
+            ("o'neil sam", "Sam O’Neil", true),
+            ("iaz cara", "Cara Díaz", false),
+            ("diaz carl", "Cara Díaz", false),
+            ("c c", "Cara", false),
             ("*", "", true),
             ("*", "alice", true),
             (" a*", "alice", true),
