@@ -300,6 +300,15 @@ impl Effects {
                 let message = Message { id, conversation, number, sender, time_ms, text, device, seq, notice, details };
                 (receivers, EffectKind::Message(Arc::new(message)))
             }
+            // It directly follows the change that adds the message.
+            Change::ThreadJoined { conversation, number, thread } => {
+                if let Some(Effect { kind: EffectKind::Message(added), .. }) = self.effects.last_mut()
+                    && (added.conversation, added.number) == (conversation, number)
+                {
+                    Arc::make_mut(added).details.thread = thread;
+                }
+                return Ok(());
+            }
             Change::MessageEdited { conversation, number, sender, text, mentions, added, time_ms, .. } => {
                 let text = text.to_owned();
                 let mentions = mentions.to_vec();

@@ -102,8 +102,19 @@ pub struct Details {
     pub reactions: Vec<Reaction>,
     /// Whether the message is pinned in its conversation.
     pub pinned: bool,
-    /// Number of replies to the message, not counting deleted replies.
+    /// Number of replies to the message, not counting deleted replies. The first message of a thread counts all of them.
     pub replies: u64,
+    /// Number of the first message of its thread, if it replies to a reply; otherwise 0. Apply derives it, so an import
+    /// does not carry it.
+    #[serde(skip)]
+    pub thread: u64,
+}
+
+impl Details {
+    /// Number of the first message of the thread in which this is a reply; `None` if it is no reply.
+    pub fn first_of_thread(&self) -> Option<u64> {
+        [self.thread, self.references.reply_to].into_iter().find(|&number| number != 0)
+    }
 }
 
 /// The reactions to a message that have the same emoji.

@@ -181,6 +181,9 @@ pub trait Rows: Lookup + Sized {
     /// Ids of the accounts that were deleted with their messages according to the audit log, in ascending order.
     fn erased_accounts(&self) -> Result<Vec<u64>, Self::Error>;
 
+    /// The conversation, number and `reply_to` of each reply to a reply that is not deleted, in ascending order.
+    fn nested_replies(&self) -> Result<Vec<[u64; 3]>, Self::Error>;
+
     /// Ids of the users who have blocked `user`, in ascending order.
     fn blockers(&self, user: u64) -> Result<Vec<u64>, Self::Error>;
 

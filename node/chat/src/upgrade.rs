@@ -8,6 +8,7 @@ use wire::replication::op::VERSION_0_3;
 
 use crate::features::alarms::adopt::adopt;
 use crate::features::name_erasure::erase_names;
+use crate::features::threads::join_nested_replies;
 use crate::rule::Context;
 use crate::state::{Rows, State};
 
@@ -22,6 +23,7 @@ pub(crate) fn upgrade<S: State>(state: &mut S, batch: &Batch<'_>) -> Result<(), 
         for user in state.erased_accounts()? {
             erase_names(state, at, user)?;
         }
+        join_nested_replies(state)?;
     }
     Ok(())
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use std::{env, fmt, fs, iter};
+use std::{env, fmt, fs};
 
 use node_base::env::Clock;
 use node_consensus::cluster::export;
@@ -84,11 +84,8 @@ pub async fn detect(
         }
 
         let other = dialled.cluster_id.clone();
-        let found =
-            tokio::task::spawn_blocking(move || search(|_, found| found.cluster_id == dialled.cluster_id).next())
-                .await
-                .ok()
-                .flatten();
+        let searching = tokio::task::spawn_blocking(move || search(|_, found| found.cluster_id == dialled.cluster_id));
+        let found = searching.await.unwrap_or_default().into_iter().next();
         let directory = std::path::absolute(data).unwrap_or_else(|_| data.to_owned());
         return SecondCluster { other, directory, found };
     }
@@ -105,7 +102,6 @@ pub(super) fn started_elsewhere(address: &str) -> Vec<PathBuf> {
     search(|directory, found| {
         directory.ends_with(DATA_DIR_DEFAULT) && found.address == address && has_accounts(directory)
     })
-    .collect()
 }
 
 /// The directories in which an operator has probably started the server before, or below them.
@@ -118,26 +114,29 @@ fn likely_places() -> Vec<PathBuf> {
 }
 
 /// Searches breadth first for the data directories of members that are stopped.
-fn search(is_wanted: impl Fn(&Path, &Identity) -> bool) -> impl Iterator<Item = PathBuf> {
+fn search(is_wanted: impl Fn(&Path, &Identity) -> bool) -> Vec<PathBuf> {
     let mut pending = VecDeque::from(likely_places());
     // Some of those places lie in others.
     let mut visited = BTreeSet::new();
-    let visit = move || {
-        let directory = pending.pop_front()?;
+    let mut found = Vec::new();
+    while visited.len() < SEARCHED_MAX
+        && let Some(directory) = pending.pop_front()
+    {
         if !visited.insert(directory.clone()) {
-            return Some(None);
+            continue;
         }
-        if let Ok(found) = export::identity(&directory) {
-            let is_stopped_member = found.removed_by.is_none() && !is_in_use(&directory);
-            return Some((is_stopped_member && is_wanted(&directory, &found)).then_some(directory));
+        if let Ok(identity) = export::identity(&directory) {
+            if identity.removed_by.is_none() && !is_in_use(&directory) && is_wanted(&directory, &identity) {
+                found.push(directory);
+            }
+            continue;
         }
         let entries = fs::read_dir(&directory).into_iter().flatten().flatten();
         let subdirectories = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
         let room = SEARCHED_MAX.saturating_sub(pending.len());
         pending.extend(subdirectories.map(|entry| entry.path()).take(room));
-        Some(None)
-    };
-    iter::from_fn(visit).take(SEARCHED_MAX).flatten()
+    }
+    found
 }
 
 /// Whether a server runs in a data directory. It is then another member on this machine.

@@ -45,6 +45,12 @@ CREATE INDEX alerts_by_message ON alerts (room, number);
 ALTER TABLE rooms ADD COLUMN authors BLOB;
 CREATE INDEX records_blocks ON records (key) WHERE name = 'blocks';
 
+---- Threads ----
+
+-- Number of the first message of the thread, for a reply to a reply.
+ALTER TABLE details ADD COLUMN thread INTEGER NOT NULL DEFAULT 0;
+CREATE INDEX details_by_thread ON details (conversation, coalesce(nullif(thread, 0), reply_to), number) WHERE reply_to > 0;
+
 ---- Accounts ----
 
 -- The user names of erased accounts, which stay reserved for a while. Each new account removes the rows that have expired.

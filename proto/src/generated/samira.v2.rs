@@ -389,6 +389,8 @@ pub struct Message {
     pub replies: u64,
     #[prost(bool, tag = "19")]
     pub imported: bool,
+    #[prost(uint64, tag = "20")]
+    pub thread: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -573,6 +575,8 @@ pub struct SearchMessagesRequest {
     pub reply_to: u64,
     #[prost(bool, tag = "12")]
     pub unjoined: bool,
+    #[prost(uint64, tag = "13")]
+    pub thread: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1888,7 +1892,8 @@ pub struct Event {
 }
 /// Nested message and enum types in `Event`.
 pub mod event {
-    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Oneof)]
+    #[derive(serde::Serialize, serde::Deserialize)]
+    #[derive(Clone, PartialEq, ::prost::Oneof)]
     #[prost(skip_debug)]
     pub enum Event {
         #[prost(message, tag = "1")]
@@ -2019,7 +2024,8 @@ pub struct WriteRequest {
 }
 /// Nested message and enum types in `WriteRequest`.
 pub mod write_request {
-    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Oneof)]
+    #[derive(serde::Serialize, serde::Deserialize)]
+    #[derive(Clone, PartialEq, ::prost::Oneof)]
     #[prost(skip_debug)]
     pub enum Write {
         #[prost(message, tag = "1")]
@@ -2106,7 +2112,8 @@ pub struct WriteReply {
 }
 /// Nested message and enum types in `WriteReply`.
 pub mod write_reply {
-    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    #[derive(serde::Serialize, serde::Deserialize)]
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
     #[prost(skip_debug)]
     pub enum Outcome {
         #[prost(message, tag = "2")]
@@ -2131,9 +2138,8 @@ pub struct Refusal {
     #[prost(uint64, tag = "3")]
     pub retry_ms: u64,
 }
-#[derive(
-    serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
-)]
+#[derive(serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum Role {
     Unspecified = 0,
@@ -2171,9 +2177,8 @@ impl Role {
         }
     }
 }
-#[derive(
-    serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
-)]
+#[derive(serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum Act {
     Unspecified = 0,
@@ -2277,9 +2282,8 @@ impl Act {
         }
     }
 }
-#[derive(
-    serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
-)]
+#[derive(serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum Setting {
     Unspecified = 0,
@@ -2338,9 +2342,8 @@ impl Setting {
         }
     }
 }
-#[derive(
-    serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
-)]
+#[derive(serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum SignupMode {
     Unspecified = 0,
@@ -2372,9 +2375,8 @@ impl SignupMode {
         }
     }
 }
-#[derive(
-    serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
-)]
+#[derive(serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum AdminAct {
     Unspecified = 0,
@@ -2547,9 +2549,8 @@ impl AdminAct {
         }
     }
 }
-#[derive(
-    serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
-)]
+#[derive(serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum AlarmMode {
     Unspecified = 0,
@@ -2578,9 +2579,8 @@ impl AlarmMode {
         }
     }
 }
-#[derive(
-    serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
-)]
+#[derive(serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum AlarmAnswer {
     Unspecified = 0,
@@ -2621,10 +2621,10 @@ pub mod chat_client {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use
+        clippy::double_must_use,
     )]
-    use tonic::codegen::http::Uri;
     use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
     #[derive(Debug, Clone)]
     pub struct ChatClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -2644,16 +2644,22 @@ pub mod chat_client {
             let inner = tonic::client::Grpc::with_origin(inner, origin);
             Self { inner }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> ChatClient<InterceptedService<T, F>>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> ChatClient<InterceptedService<T, F>>
         where
             F: tonic::service::Interceptor,
             T::ResponseBody: Default,
             T: tonic::codegen::Service<
-                    http::Request<tonic::body::Body>,
-                    Response = http::Response<<T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody>,
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
                 >,
-            <T as tonic::codegen::Service<http::Request<tonic::body::Body>>>::Error:
-                Into<StdError> + std::marker::Send + std::marker::Sync,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
         {
             ChatClient::new(InterceptedService::new(inner, interceptor))
         }
@@ -2695,7 +2701,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SignUp");
             let mut req = request.into_request();
@@ -2709,7 +2719,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/LogIn");
             let mut req = request.into_request();
@@ -2723,7 +2737,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/LogOut");
             let mut req = request.into_request();
@@ -2737,9 +2755,15 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetAccount");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/GetAccount",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetAccount"));
             self.inner.unary(req, path, codec).await
@@ -2751,11 +2775,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetNickname");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/SetNickname",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetNickname"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "SetNickname"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn set_view_limit(
@@ -2765,11 +2796,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetViewLimit");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/SetViewLimit",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetViewLimit"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "SetViewLimit"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn change_password(
@@ -2779,11 +2817,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ChangePassword");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/ChangePassword",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ChangePassword"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "ChangePassword"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn reauthenticate(
@@ -2793,11 +2838,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Reauthenticate");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/Reauthenticate",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "Reauthenticate"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "Reauthenticate"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn list_devices(
@@ -2807,11 +2859,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ListDevices");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/ListDevices",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ListDevices"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "ListDevices"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn revoke_device(
@@ -2821,11 +2880,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/RevokeDevice");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/RevokeDevice",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "RevokeDevice"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "RevokeDevice"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn delete_account(
@@ -2835,11 +2901,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/DeleteAccount");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/DeleteAccount",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "DeleteAccount"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "DeleteAccount"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn find_people(
@@ -2849,9 +2922,15 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/FindPeople");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/FindPeople",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "FindPeople"));
             self.inner.unary(req, path, codec).await
@@ -2863,7 +2942,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetPeople");
             let mut req = request.into_request();
@@ -2877,11 +2960,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ListConversations");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/ListConversations",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ListConversations"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "ListConversations"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn open_conversation(
@@ -2891,11 +2981,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/OpenConversation");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/OpenConversation",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "OpenConversation"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "OpenConversation"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn next_unread(
@@ -2905,9 +3002,15 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/NextUnread");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/NextUnread",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "NextUnread"));
             self.inner.unary(req, path, codec).await
@@ -2919,9 +3022,15 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetHistory");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/GetHistory",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetHistory"));
             self.inner.unary(req, path, codec).await
@@ -2933,7 +3042,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Send");
             let mut req = request.into_request();
@@ -2947,11 +3060,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/DeleteMessages");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/DeleteMessages",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "DeleteMessages"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "DeleteMessages"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn clear_view(
@@ -2961,7 +3081,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ClearView");
             let mut req = request.into_request();
@@ -2975,7 +3099,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetPinned");
             let mut req = request.into_request();
@@ -2989,11 +3117,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/EditMessage");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/EditMessage",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "EditMessage"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "EditMessage"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn react(
@@ -3003,7 +3138,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/React");
             let mut req = request.into_request();
@@ -3017,7 +3156,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetNotify");
             let mut req = request.into_request();
@@ -3031,11 +3174,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SearchMessages");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/SearchMessages",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SearchMessages"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "SearchMessages"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn set_marks(
@@ -3045,7 +3195,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetMarks");
             let mut req = request.into_request();
@@ -3059,7 +3213,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetTyping");
             let mut req = request.into_request();
@@ -3073,7 +3231,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Upload");
             let mut req = request.into_request();
@@ -3087,7 +3249,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Discard");
             let mut req = request.into_request();
@@ -3101,7 +3267,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Fetch");
             let mut req = request.into_request();
@@ -3115,9 +3285,15 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/CreateRoom");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/CreateRoom",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "CreateRoom"));
             self.inner.unary(req, path, codec).await
@@ -3129,11 +3305,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ConfigureRoom");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/ConfigureRoom",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ConfigureRoom"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "ConfigureRoom"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn set_role(
@@ -3143,7 +3326,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetRole");
             let mut req = request.into_request();
@@ -3157,9 +3344,15 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/AddWebhook");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/AddWebhook",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "AddWebhook"));
             self.inner.unary(req, path, codec).await
@@ -3171,7 +3364,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/FindRooms");
             let mut req = request.into_request();
@@ -3185,11 +3382,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ListMembers");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/ListMembers",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ListMembers"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "ListMembers"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn get_revisions(
@@ -3199,11 +3403,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetRevisions");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/GetRevisions",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetRevisions"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "GetRevisions"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn get_invitation(
@@ -3213,11 +3424,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetInvitation");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/GetInvitation",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetInvitation"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "GetInvitation"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn reset_password(
@@ -3227,11 +3445,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ResetPassword");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/ResetPassword",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ResetPassword"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "ResetPassword"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn block(
@@ -3241,7 +3466,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Block");
             let mut req = request.into_request();
@@ -3255,7 +3484,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Report");
             let mut req = request.into_request();
@@ -3269,7 +3502,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetPolicy");
             let mut req = request.into_request();
@@ -3283,7 +3520,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetPolicy");
             let mut req = request.into_request();
@@ -3297,9 +3538,15 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Administer");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/Administer",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "Administer"));
             self.inner.unary(req, path, codec).await
@@ -3311,7 +3558,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Invite");
             let mut req = request.into_request();
@@ -3325,7 +3576,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetBot");
             let mut req = request.into_request();
@@ -3339,7 +3594,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetBoard");
             let mut req = request.into_request();
@@ -3353,11 +3612,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ListAccounts");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/ListAccounts",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ListAccounts"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "ListAccounts"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn list_invitations(
@@ -3367,11 +3633,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ListInvitations");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/ListInvitations",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ListInvitations"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "ListInvitations"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn list_reports(
@@ -3381,11 +3654,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ListReports");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/ListReports",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ListReports"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "ListReports"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn get_audit_log(
@@ -3395,11 +3675,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetAuditLog");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/GetAuditLog",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetAuditLog"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "GetAuditLog"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn get_health(
@@ -3409,7 +3696,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetHealth");
             let mut req = request.into_request();
@@ -3423,7 +3714,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetPush");
             let mut req = request.into_request();
@@ -3437,7 +3732,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetPush");
             let mut req = request.into_request();
@@ -3451,11 +3750,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetQuietHours");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/SetQuietHours",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetQuietHours"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "SetQuietHours"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn find_mentions(
@@ -3465,11 +3771,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/FindMentions");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/FindMentions",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "FindMentions"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "FindMentions"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn set_alarms(
@@ -3479,7 +3792,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetAlarms");
             let mut req = request.into_request();
@@ -3493,9 +3810,15 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/RaiseAlarm");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/RaiseAlarm",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "RaiseAlarm"));
             self.inner.unary(req, path, codec).await
@@ -3507,11 +3830,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/AnswerAlarm");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/AnswerAlarm",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "AnswerAlarm"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "AnswerAlarm"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn end_alarm(
@@ -3521,7 +3851,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/EndAlarm");
             let mut req = request.into_request();
@@ -3535,11 +3869,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetRollCall");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/GetRollCall",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetRollCall"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "GetRollCall"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn erase_roll_call(
@@ -3549,11 +3890,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/EraseRollCall");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/EraseRollCall",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "EraseRollCall"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "EraseRollCall"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn get_picture(
@@ -3563,9 +3911,15 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetPicture");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/GetPicture",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetPicture"));
             self.inner.unary(req, path, codec).await
@@ -3577,9 +3931,15 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetPicture");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/SetPicture",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetPicture"));
             self.inner.unary(req, path, codec).await
@@ -3591,7 +3951,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetStatus");
             let mut req = request.into_request();
@@ -3605,11 +3969,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/HideConversation");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/HideConversation",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "HideConversation"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "HideConversation"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn forward_message(
@@ -3619,11 +3990,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/ForwardMessage");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/ForwardMessage",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "ForwardMessage"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "ForwardMessage"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn pin_message(
@@ -3633,9 +4011,15 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/PinMessage");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/PinMessage",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "PinMessage"));
             self.inner.unary(req, path, codec).await
@@ -3647,9 +4031,15 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/MarkUnread");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/MarkUnread",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "MarkUnread"));
             self.inner.unary(req, path, codec).await
@@ -3661,7 +4051,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Rename");
             let mut req = request.into_request();
@@ -3675,11 +4069,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetMeetingUrl");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/SetMeetingUrl",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetMeetingUrl"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "SetMeetingUrl"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn accept_invitation(
@@ -3689,11 +4090,18 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/AcceptInvitation");
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/AcceptInvitation",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "AcceptInvitation"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "AcceptInvitation"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn sync(
@@ -3703,7 +4111,11 @@ pub mod chat_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Sync");
             let mut req = request.into_request();
@@ -3713,11 +4125,18 @@ pub mod chat_client {
         pub async fn events(
             &mut self,
             request: impl tonic::IntoRequest<super::EventsRequest>,
-        ) -> std::result::Result<tonic::Response<tonic::codec::Streaming<super::Event>>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::Event>>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Events");
             let mut req = request.into_request();
@@ -3727,11 +4146,18 @@ pub mod chat_client {
         pub async fn write(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::WriteRequest>,
-        ) -> std::result::Result<tonic::Response<tonic::codec::Streaming<super::WriteReply>>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::WriteReply>>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Write");
             let mut req = request.into_streaming_request();
@@ -3748,7 +4174,7 @@ pub mod chat_server {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use
+        clippy::double_must_use,
     )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with ChatServer.
@@ -4047,7 +4473,9 @@ pub mod chat_server {
             request: tonic::Request<super::SyncRequest>,
         ) -> std::result::Result<tonic::Response<super::Changes>, tonic::Status>;
         /// Server streaming response type for the Events method.
-        type EventsStream: tonic::codegen::tokio_stream::Stream<Item = std::result::Result<super::Event, tonic::Status>>
+        type EventsStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::Event, tonic::Status>,
+            >
             + std::marker::Send
             + 'static;
         async fn events(
@@ -4055,7 +4483,9 @@ pub mod chat_server {
             request: tonic::Request<super::EventsRequest>,
         ) -> std::result::Result<tonic::Response<Self::EventsStream>, tonic::Status>;
         /// Server streaming response type for the Write method.
-        type WriteStream: tonic::codegen::tokio_stream::Stream<Item = std::result::Result<super::WriteReply, tonic::Status>>
+        type WriteStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::WriteReply, tonic::Status>,
+            >
             + std::marker::Send
             + 'static;
         async fn write(
@@ -4084,7 +4514,10 @@ pub mod chat_server {
                 max_encoding_message_size: None,
             }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> InterceptedService<Self, F>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
         where
             F: tonic::service::Interceptor,
         {
@@ -4128,7 +4561,10 @@ pub mod chat_server {
         type Response = http::Response<tonic::body::Body>;
         type Error = std::convert::Infallible;
         type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(&mut self, _cx: &mut Context<'_>) -> Poll<std::result::Result<(), Self::Error>> {
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
             Poll::Ready(Ok(()))
         }
         fn call(&mut self, req: http::Request<B>) -> Self::Future {
@@ -4136,12 +4572,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SignUp" => {
                     #[allow(non_camel_case_types)]
                     struct SignUpSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SignUpRequest> for SignUpSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SignUpRequest>
+                    for SignUpSvc<T> {
                         type Response = super::Session;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SignUpRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SignUpRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::sign_up(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::sign_up(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4154,8 +4599,14 @@ pub mod chat_server {
                         let method = SignUpSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4164,12 +4615,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/LogIn" => {
                     #[allow(non_camel_case_types)]
                     struct LogInSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::LogInRequest> for LogInSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::LogInRequest>
+                    for LogInSvc<T> {
                         type Response = super::Session;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::LogInRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LogInRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::log_in(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::log_in(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4182,8 +4642,14 @@ pub mod chat_server {
                         let method = LogInSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4192,12 +4658,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/LogOut" => {
                     #[allow(non_camel_case_types)]
                     struct LogOutSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::LogOutRequest> for LogOutSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::LogOutRequest>
+                    for LogOutSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::LogOutRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LogOutRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::log_out(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::log_out(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4210,8 +4685,14 @@ pub mod chat_server {
                         let method = LogOutSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4220,12 +4701,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetAccount" => {
                     #[allow(non_camel_case_types)]
                     struct GetAccountSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetAccountRequest> for GetAccountSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetAccountRequest>
+                    for GetAccountSvc<T> {
                         type Response = super::Account;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetAccountRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetAccountRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::get_account(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::get_account(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4238,8 +4728,14 @@ pub mod chat_server {
                         let method = GetAccountSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4248,12 +4744,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetNickname" => {
                     #[allow(non_camel_case_types)]
                     struct SetNicknameSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetNicknameRequest> for SetNicknameSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetNicknameRequest>
+                    for SetNicknameSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetNicknameRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetNicknameRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_nickname(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_nickname(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4266,8 +4771,14 @@ pub mod chat_server {
                         let method = SetNicknameSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4276,12 +4787,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetViewLimit" => {
                     #[allow(non_camel_case_types)]
                     struct SetViewLimitSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetViewLimitRequest> for SetViewLimitSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetViewLimitRequest>
+                    for SetViewLimitSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetViewLimitRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetViewLimitRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_view_limit(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_view_limit(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4294,8 +4814,14 @@ pub mod chat_server {
                         let method = SetViewLimitSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4304,12 +4830,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/ChangePassword" => {
                     #[allow(non_camel_case_types)]
                     struct ChangePasswordSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ChangePasswordRequest> for ChangePasswordSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::ChangePasswordRequest>
+                    for ChangePasswordSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ChangePasswordRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ChangePasswordRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::change_password(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::change_password(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4322,8 +4859,14 @@ pub mod chat_server {
                         let method = ChangePasswordSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4332,12 +4875,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/Reauthenticate" => {
                     #[allow(non_camel_case_types)]
                     struct ReauthenticateSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ReauthenticateRequest> for ReauthenticateSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::ReauthenticateRequest>
+                    for ReauthenticateSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ReauthenticateRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReauthenticateRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::reauthenticate(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::reauthenticate(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4350,8 +4904,14 @@ pub mod chat_server {
                         let method = ReauthenticateSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4360,12 +4920,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/ListDevices" => {
                     #[allow(non_camel_case_types)]
                     struct ListDevicesSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ListDevicesRequest> for ListDevicesSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ListDevicesRequest>
+                    for ListDevicesSvc<T> {
                         type Response = super::Devices;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ListDevicesRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListDevicesRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::list_devices(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::list_devices(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4378,8 +4947,14 @@ pub mod chat_server {
                         let method = ListDevicesSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4388,12 +4963,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/RevokeDevice" => {
                     #[allow(non_camel_case_types)]
                     struct RevokeDeviceSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::RevokeDeviceRequest> for RevokeDeviceSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::RevokeDeviceRequest>
+                    for RevokeDeviceSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::RevokeDeviceRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::RevokeDeviceRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::revoke_device(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::revoke_device(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4406,8 +4990,14 @@ pub mod chat_server {
                         let method = RevokeDeviceSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4416,12 +5006,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/DeleteAccount" => {
                     #[allow(non_camel_case_types)]
                     struct DeleteAccountSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::DeleteAccountRequest> for DeleteAccountSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::DeleteAccountRequest>
+                    for DeleteAccountSvc<T> {
                         type Response = super::Lost;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::DeleteAccountRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DeleteAccountRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::delete_account(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::delete_account(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4434,8 +5035,14 @@ pub mod chat_server {
                         let method = DeleteAccountSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4444,12 +5051,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/FindPeople" => {
                     #[allow(non_camel_case_types)]
                     struct FindPeopleSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::FindPeopleRequest> for FindPeopleSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::FindPeopleRequest>
+                    for FindPeopleSvc<T> {
                         type Response = super::People;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::FindPeopleRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::FindPeopleRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::find_people(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::find_people(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4462,8 +5078,14 @@ pub mod chat_server {
                         let method = FindPeopleSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4472,12 +5094,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetPeople" => {
                     #[allow(non_camel_case_types)]
                     struct GetPeopleSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetPeopleRequest> for GetPeopleSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetPeopleRequest>
+                    for GetPeopleSvc<T> {
                         type Response = super::People;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetPeopleRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetPeopleRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::get_people(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::get_people(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4490,8 +5121,14 @@ pub mod chat_server {
                         let method = GetPeopleSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4500,12 +5137,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/ListConversations" => {
                     #[allow(non_camel_case_types)]
                     struct ListConversationsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ListConversationsRequest> for ListConversationsSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::ListConversationsRequest>
+                    for ListConversationsSvc<T> {
                         type Response = super::Conversations;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ListConversationsRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListConversationsRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::list_conversations(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::list_conversations(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4518,8 +5166,14 @@ pub mod chat_server {
                         let method = ListConversationsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4528,12 +5182,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/OpenConversation" => {
                     #[allow(non_camel_case_types)]
                     struct OpenConversationSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::OpenConversationRequest> for OpenConversationSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::OpenConversationRequest>
+                    for OpenConversationSvc<T> {
                         type Response = super::Conversation;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::OpenConversationRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::OpenConversationRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::open_conversation(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::open_conversation(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4546,8 +5211,14 @@ pub mod chat_server {
                         let method = OpenConversationSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4556,12 +5227,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/NextUnread" => {
                     #[allow(non_camel_case_types)]
                     struct NextUnreadSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::NextUnreadRequest> for NextUnreadSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::NextUnreadRequest>
+                    for NextUnreadSvc<T> {
                         type Response = super::Messages;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::NextUnreadRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::NextUnreadRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::next_unread(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::next_unread(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4574,8 +5254,14 @@ pub mod chat_server {
                         let method = NextUnreadSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4584,12 +5270,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetHistory" => {
                     #[allow(non_camel_case_types)]
                     struct GetHistorySvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetHistoryRequest> for GetHistorySvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetHistoryRequest>
+                    for GetHistorySvc<T> {
                         type Response = super::Messages;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetHistoryRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetHistoryRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::get_history(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::get_history(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4602,8 +5297,14 @@ pub mod chat_server {
                         let method = GetHistorySvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4612,12 +5313,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/Send" => {
                     #[allow(non_camel_case_types)]
                     struct SendSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SendRequest> for SendSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SendRequest>
+                    for SendSvc<T> {
                         type Response = super::Sent;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SendRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SendRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::send(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::send(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4630,8 +5340,14 @@ pub mod chat_server {
                         let method = SendSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4640,12 +5356,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/DeleteMessages" => {
                     #[allow(non_camel_case_types)]
                     struct DeleteMessagesSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::DeleteMessagesRequest> for DeleteMessagesSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::DeleteMessagesRequest>
+                    for DeleteMessagesSvc<T> {
                         type Response = super::Count;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::DeleteMessagesRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DeleteMessagesRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::delete_messages(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::delete_messages(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4658,8 +5385,14 @@ pub mod chat_server {
                         let method = DeleteMessagesSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4668,12 +5401,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/ClearView" => {
                     #[allow(non_camel_case_types)]
                     struct ClearViewSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ClearViewRequest> for ClearViewSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ClearViewRequest>
+                    for ClearViewSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ClearViewRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ClearViewRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::clear_view(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::clear_view(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4686,8 +5428,14 @@ pub mod chat_server {
                         let method = ClearViewSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4696,12 +5444,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetPinned" => {
                     #[allow(non_camel_case_types)]
                     struct SetPinnedSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetPinnedRequest> for SetPinnedSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetPinnedRequest>
+                    for SetPinnedSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetPinnedRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetPinnedRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_pinned(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_pinned(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4714,8 +5471,14 @@ pub mod chat_server {
                         let method = SetPinnedSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4724,12 +5487,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/EditMessage" => {
                     #[allow(non_camel_case_types)]
                     struct EditMessageSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::EditMessageRequest> for EditMessageSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::EditMessageRequest>
+                    for EditMessageSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::EditMessageRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::EditMessageRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::edit_message(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::edit_message(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4742,8 +5514,14 @@ pub mod chat_server {
                         let method = EditMessageSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4752,12 +5530,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/React" => {
                     #[allow(non_camel_case_types)]
                     struct ReactSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ReactRequest> for ReactSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ReactRequest>
+                    for ReactSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ReactRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReactRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::react(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::react(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4770,8 +5557,14 @@ pub mod chat_server {
                         let method = ReactSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4780,12 +5573,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetNotify" => {
                     #[allow(non_camel_case_types)]
                     struct SetNotifySvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetNotifyRequest> for SetNotifySvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetNotifyRequest>
+                    for SetNotifySvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetNotifyRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetNotifyRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_notify(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_notify(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4798,8 +5600,14 @@ pub mod chat_server {
                         let method = SetNotifySvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4808,12 +5616,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/SearchMessages" => {
                     #[allow(non_camel_case_types)]
                     struct SearchMessagesSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SearchMessagesRequest> for SearchMessagesSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::SearchMessagesRequest>
+                    for SearchMessagesSvc<T> {
                         type Response = super::Found;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SearchMessagesRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SearchMessagesRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::search_messages(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::search_messages(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4826,8 +5645,14 @@ pub mod chat_server {
                         let method = SearchMessagesSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4836,12 +5661,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetMarks" => {
                     #[allow(non_camel_case_types)]
                     struct SetMarksSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetMarksRequest> for SetMarksSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetMarksRequest>
+                    for SetMarksSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetMarksRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetMarksRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_marks(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_marks(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4854,8 +5688,14 @@ pub mod chat_server {
                         let method = SetMarksSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4864,12 +5704,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetTyping" => {
                     #[allow(non_camel_case_types)]
                     struct SetTypingSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetTypingRequest> for SetTypingSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetTypingRequest>
+                    for SetTypingSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetTypingRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetTypingRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_typing(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_typing(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4882,8 +5731,14 @@ pub mod chat_server {
                         let method = SetTypingSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4892,12 +5747,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/Upload" => {
                     #[allow(non_camel_case_types)]
                     struct UploadSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::Blob> for UploadSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::Blob>
+                    for UploadSvc<T> {
                         type Response = super::Transfer;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::Blob>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::Blob>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::upload(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::upload(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4910,8 +5774,14 @@ pub mod chat_server {
                         let method = UploadSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4920,12 +5790,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/Discard" => {
                     #[allow(non_camel_case_types)]
                     struct DiscardSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::DiscardRequest> for DiscardSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::DiscardRequest>
+                    for DiscardSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::DiscardRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DiscardRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::discard(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::discard(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4938,8 +5817,14 @@ pub mod chat_server {
                         let method = DiscardSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4948,12 +5833,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/Fetch" => {
                     #[allow(non_camel_case_types)]
                     struct FetchSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::FetchRequest> for FetchSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::FetchRequest>
+                    for FetchSvc<T> {
                         type Response = super::Transfer;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::FetchRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::FetchRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::fetch(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::fetch(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4966,8 +5860,14 @@ pub mod chat_server {
                         let method = FetchSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -4976,12 +5876,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/CreateRoom" => {
                     #[allow(non_camel_case_types)]
                     struct CreateRoomSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::CreateRoomRequest> for CreateRoomSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::CreateRoomRequest>
+                    for CreateRoomSvc<T> {
                         type Response = super::Sent;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::CreateRoomRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::CreateRoomRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::create_room(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::create_room(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -4994,8 +5903,14 @@ pub mod chat_server {
                         let method = CreateRoomSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5004,12 +5919,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/ConfigureRoom" => {
                     #[allow(non_camel_case_types)]
                     struct ConfigureRoomSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ConfigureRoomRequest> for ConfigureRoomSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::ConfigureRoomRequest>
+                    for ConfigureRoomSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ConfigureRoomRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ConfigureRoomRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::configure_room(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::configure_room(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5022,8 +5948,14 @@ pub mod chat_server {
                         let method = ConfigureRoomSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5032,12 +5964,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetRole" => {
                     #[allow(non_camel_case_types)]
                     struct SetRoleSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetRoleRequest> for SetRoleSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetRoleRequest>
+                    for SetRoleSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetRoleRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetRoleRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_role(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_role(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5050,8 +5991,14 @@ pub mod chat_server {
                         let method = SetRoleSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5060,12 +6007,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/AddWebhook" => {
                     #[allow(non_camel_case_types)]
                     struct AddWebhookSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::AddWebhookRequest> for AddWebhookSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::AddWebhookRequest>
+                    for AddWebhookSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::AddWebhookRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::AddWebhookRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::add_webhook(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::add_webhook(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5078,8 +6034,14 @@ pub mod chat_server {
                         let method = AddWebhookSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5088,12 +6050,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/FindRooms" => {
                     #[allow(non_camel_case_types)]
                     struct FindRoomsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::FindRoomsRequest> for FindRoomsSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::FindRoomsRequest>
+                    for FindRoomsSvc<T> {
                         type Response = super::Conversations;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::FindRoomsRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::FindRoomsRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::find_rooms(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::find_rooms(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5106,8 +6077,14 @@ pub mod chat_server {
                         let method = FindRoomsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5116,12 +6093,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/ListMembers" => {
                     #[allow(non_camel_case_types)]
                     struct ListMembersSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ListMembersRequest> for ListMembersSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ListMembersRequest>
+                    for ListMembersSvc<T> {
                         type Response = super::Members;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ListMembersRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListMembersRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::list_members(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::list_members(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5134,8 +6120,14 @@ pub mod chat_server {
                         let method = ListMembersSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5144,12 +6136,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetRevisions" => {
                     #[allow(non_camel_case_types)]
                     struct GetRevisionsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetRevisionsRequest> for GetRevisionsSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetRevisionsRequest>
+                    for GetRevisionsSvc<T> {
                         type Response = super::Revisions;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetRevisionsRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetRevisionsRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::get_revisions(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::get_revisions(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5162,8 +6163,14 @@ pub mod chat_server {
                         let method = GetRevisionsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5172,12 +6179,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetInvitation" => {
                     #[allow(non_camel_case_types)]
                     struct GetInvitationSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetInvitationRequest> for GetInvitationSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::GetInvitationRequest>
+                    for GetInvitationSvc<T> {
                         type Response = super::Invitations;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetInvitationRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetInvitationRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::get_invitation(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::get_invitation(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5190,8 +6208,14 @@ pub mod chat_server {
                         let method = GetInvitationSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5200,12 +6224,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/ResetPassword" => {
                     #[allow(non_camel_case_types)]
                     struct ResetPasswordSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ResetPasswordRequest> for ResetPasswordSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::ResetPasswordRequest>
+                    for ResetPasswordSvc<T> {
                         type Response = super::Session;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ResetPasswordRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ResetPasswordRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::reset_password(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::reset_password(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5218,8 +6253,14 @@ pub mod chat_server {
                         let method = ResetPasswordSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5228,12 +6269,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/Block" => {
                     #[allow(non_camel_case_types)]
                     struct BlockSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::BlockRequest> for BlockSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::BlockRequest>
+                    for BlockSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::BlockRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::BlockRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::block(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::block(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5246,8 +6296,14 @@ pub mod chat_server {
                         let method = BlockSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5256,12 +6312,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/Report" => {
                     #[allow(non_camel_case_types)]
                     struct ReportSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ReportRequest> for ReportSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ReportRequest>
+                    for ReportSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ReportRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReportRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::report(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::report(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5274,8 +6339,14 @@ pub mod chat_server {
                         let method = ReportSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5284,12 +6355,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetPolicy" => {
                     #[allow(non_camel_case_types)]
                     struct GetPolicySvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetPolicyRequest> for GetPolicySvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetPolicyRequest>
+                    for GetPolicySvc<T> {
                         type Response = super::Policy;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetPolicyRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetPolicyRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::get_policy(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::get_policy(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5302,8 +6382,14 @@ pub mod chat_server {
                         let method = GetPolicySvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5312,12 +6398,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetPolicy" => {
                     #[allow(non_camel_case_types)]
                     struct SetPolicySvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetPolicyRequest> for SetPolicySvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetPolicyRequest>
+                    for SetPolicySvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetPolicyRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetPolicyRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_policy(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_policy(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5330,8 +6425,14 @@ pub mod chat_server {
                         let method = SetPolicySvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5340,12 +6441,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/Administer" => {
                     #[allow(non_camel_case_types)]
                     struct AdministerSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::AdministerRequest> for AdministerSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::AdministerRequest>
+                    for AdministerSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::AdministerRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::AdministerRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::administer(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::administer(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5358,8 +6468,14 @@ pub mod chat_server {
                         let method = AdministerSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5368,12 +6484,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/Invite" => {
                     #[allow(non_camel_case_types)]
                     struct InviteSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::InviteRequest> for InviteSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::InviteRequest>
+                    for InviteSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::InviteRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::InviteRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::invite(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::invite(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5386,8 +6511,14 @@ pub mod chat_server {
                         let method = InviteSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5396,12 +6527,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetBot" => {
                     #[allow(non_camel_case_types)]
                     struct SetBotSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetBotRequest> for SetBotSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetBotRequest>
+                    for SetBotSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetBotRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetBotRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_bot(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_bot(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5414,8 +6554,14 @@ pub mod chat_server {
                         let method = SetBotSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5424,12 +6570,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetBoard" => {
                     #[allow(non_camel_case_types)]
                     struct SetBoardSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetBoardRequest> for SetBoardSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetBoardRequest>
+                    for SetBoardSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetBoardRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetBoardRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_board(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_board(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5442,8 +6597,14 @@ pub mod chat_server {
                         let method = SetBoardSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5452,12 +6613,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/ListAccounts" => {
                     #[allow(non_camel_case_types)]
                     struct ListAccountsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ListAccountsRequest> for ListAccountsSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ListAccountsRequest>
+                    for ListAccountsSvc<T> {
                         type Response = super::Accounts;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ListAccountsRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListAccountsRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::list_accounts(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::list_accounts(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5470,8 +6640,14 @@ pub mod chat_server {
                         let method = ListAccountsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5480,12 +6656,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/ListInvitations" => {
                     #[allow(non_camel_case_types)]
                     struct ListInvitationsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ListInvitationsRequest> for ListInvitationsSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::ListInvitationsRequest>
+                    for ListInvitationsSvc<T> {
                         type Response = super::Invitations;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ListInvitationsRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListInvitationsRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::list_invitations(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::list_invitations(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5498,8 +6685,14 @@ pub mod chat_server {
                         let method = ListInvitationsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5508,12 +6701,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/ListReports" => {
                     #[allow(non_camel_case_types)]
                     struct ListReportsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ListReportsRequest> for ListReportsSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::ListReportsRequest>
+                    for ListReportsSvc<T> {
                         type Response = super::Reports;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ListReportsRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListReportsRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::list_reports(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::list_reports(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5526,8 +6728,14 @@ pub mod chat_server {
                         let method = ListReportsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5536,12 +6744,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetAuditLog" => {
                     #[allow(non_camel_case_types)]
                     struct GetAuditLogSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetAuditLogRequest> for GetAuditLogSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetAuditLogRequest>
+                    for GetAuditLogSvc<T> {
                         type Response = super::AuditLog;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetAuditLogRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetAuditLogRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::get_audit_log(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::get_audit_log(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5554,8 +6771,14 @@ pub mod chat_server {
                         let method = GetAuditLogSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5564,12 +6787,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetHealth" => {
                     #[allow(non_camel_case_types)]
                     struct GetHealthSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetHealthRequest> for GetHealthSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetHealthRequest>
+                    for GetHealthSvc<T> {
                         type Response = super::Health;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetHealthRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetHealthRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::get_health(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::get_health(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5582,8 +6814,14 @@ pub mod chat_server {
                         let method = GetHealthSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5592,12 +6830,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetPush" => {
                     #[allow(non_camel_case_types)]
                     struct GetPushSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetPushRequest> for GetPushSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetPushRequest>
+                    for GetPushSvc<T> {
                         type Response = super::Push;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetPushRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetPushRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::get_push(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::get_push(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5610,8 +6857,14 @@ pub mod chat_server {
                         let method = GetPushSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5620,12 +6873,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetPush" => {
                     #[allow(non_camel_case_types)]
                     struct SetPushSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetPushRequest> for SetPushSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetPushRequest>
+                    for SetPushSvc<T> {
                         type Response = super::Push;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetPushRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetPushRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_push(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_push(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5638,8 +6900,14 @@ pub mod chat_server {
                         let method = SetPushSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5648,12 +6916,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetQuietHours" => {
                     #[allow(non_camel_case_types)]
                     struct SetQuietHoursSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetQuietHoursRequest> for SetQuietHoursSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::SetQuietHoursRequest>
+                    for SetQuietHoursSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetQuietHoursRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetQuietHoursRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_quiet_hours(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_quiet_hours(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5666,8 +6945,14 @@ pub mod chat_server {
                         let method = SetQuietHoursSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5676,12 +6961,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/FindMentions" => {
                     #[allow(non_camel_case_types)]
                     struct FindMentionsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::FindMentionsRequest> for FindMentionsSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::FindMentionsRequest>
+                    for FindMentionsSvc<T> {
                         type Response = super::Mentioned;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::FindMentionsRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::FindMentionsRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::find_mentions(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::find_mentions(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5694,8 +6988,14 @@ pub mod chat_server {
                         let method = FindMentionsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5704,12 +7004,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetAlarms" => {
                     #[allow(non_camel_case_types)]
                     struct SetAlarmsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetAlarmsRequest> for SetAlarmsSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetAlarmsRequest>
+                    for SetAlarmsSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetAlarmsRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetAlarmsRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_alarms(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_alarms(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5722,8 +7031,14 @@ pub mod chat_server {
                         let method = SetAlarmsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5732,12 +7047,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/RaiseAlarm" => {
                     #[allow(non_camel_case_types)]
                     struct RaiseAlarmSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::RaiseAlarmRequest> for RaiseAlarmSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::RaiseAlarmRequest>
+                    for RaiseAlarmSvc<T> {
                         type Response = super::Sent;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::RaiseAlarmRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::RaiseAlarmRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::raise_alarm(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::raise_alarm(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5750,8 +7074,14 @@ pub mod chat_server {
                         let method = RaiseAlarmSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5760,12 +7090,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/AnswerAlarm" => {
                     #[allow(non_camel_case_types)]
                     struct AnswerAlarmSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::AnswerAlarmRequest> for AnswerAlarmSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::AnswerAlarmRequest>
+                    for AnswerAlarmSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::AnswerAlarmRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::AnswerAlarmRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::answer_alarm(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::answer_alarm(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5778,8 +7117,14 @@ pub mod chat_server {
                         let method = AnswerAlarmSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5788,12 +7133,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/EndAlarm" => {
                     #[allow(non_camel_case_types)]
                     struct EndAlarmSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::EndAlarmRequest> for EndAlarmSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::EndAlarmRequest>
+                    for EndAlarmSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::EndAlarmRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::EndAlarmRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::end_alarm(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::end_alarm(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5806,8 +7160,14 @@ pub mod chat_server {
                         let method = EndAlarmSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5816,12 +7176,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetRollCall" => {
                     #[allow(non_camel_case_types)]
                     struct GetRollCallSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetRollCallRequest> for GetRollCallSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetRollCallRequest>
+                    for GetRollCallSvc<T> {
                         type Response = super::RollCall;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetRollCallRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetRollCallRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::get_roll_call(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::get_roll_call(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5834,8 +7203,14 @@ pub mod chat_server {
                         let method = GetRollCallSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5844,12 +7219,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/EraseRollCall" => {
                     #[allow(non_camel_case_types)]
                     struct EraseRollCallSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::EraseRollCallRequest> for EraseRollCallSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::EraseRollCallRequest>
+                    for EraseRollCallSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::EraseRollCallRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::EraseRollCallRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::erase_roll_call(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::erase_roll_call(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5862,8 +7248,14 @@ pub mod chat_server {
                         let method = EraseRollCallSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5872,12 +7264,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/GetPicture" => {
                     #[allow(non_camel_case_types)]
                     struct GetPictureSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::GetPictureRequest> for GetPictureSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::GetPictureRequest>
+                    for GetPictureSvc<T> {
                         type Response = super::Image;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetPictureRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetPictureRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::get_picture(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::get_picture(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5890,8 +7291,14 @@ pub mod chat_server {
                         let method = GetPictureSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5900,12 +7307,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetPicture" => {
                     #[allow(non_camel_case_types)]
                     struct SetPictureSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetPictureRequest> for SetPictureSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetPictureRequest>
+                    for SetPictureSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetPictureRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetPictureRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_picture(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_picture(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5918,8 +7334,14 @@ pub mod chat_server {
                         let method = SetPictureSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5928,12 +7350,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetStatus" => {
                     #[allow(non_camel_case_types)]
                     struct SetStatusSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetStatusRequest> for SetStatusSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SetStatusRequest>
+                    for SetStatusSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetStatusRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetStatusRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_status(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_status(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5946,8 +7377,14 @@ pub mod chat_server {
                         let method = SetStatusSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5956,12 +7393,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/HideConversation" => {
                     #[allow(non_camel_case_types)]
                     struct HideConversationSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::HideConversationRequest> for HideConversationSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::HideConversationRequest>
+                    for HideConversationSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::HideConversationRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::HideConversationRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::hide_conversation(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::hide_conversation(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -5974,8 +7422,14 @@ pub mod chat_server {
                         let method = HideConversationSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -5984,12 +7438,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/ForwardMessage" => {
                     #[allow(non_camel_case_types)]
                     struct ForwardMessageSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::ForwardMessageRequest> for ForwardMessageSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::ForwardMessageRequest>
+                    for ForwardMessageSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ForwardMessageRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ForwardMessageRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::forward_message(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::forward_message(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -6002,8 +7467,14 @@ pub mod chat_server {
                         let method = ForwardMessageSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6012,12 +7483,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/PinMessage" => {
                     #[allow(non_camel_case_types)]
                     struct PinMessageSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::PinMessageRequest> for PinMessageSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::PinMessageRequest>
+                    for PinMessageSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::PinMessageRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::PinMessageRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::pin_message(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::pin_message(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -6030,8 +7510,14 @@ pub mod chat_server {
                         let method = PinMessageSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6040,12 +7526,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/MarkUnread" => {
                     #[allow(non_camel_case_types)]
                     struct MarkUnreadSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::MarkUnreadRequest> for MarkUnreadSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::MarkUnreadRequest>
+                    for MarkUnreadSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::MarkUnreadRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::MarkUnreadRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::mark_unread(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::mark_unread(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -6058,8 +7553,14 @@ pub mod chat_server {
                         let method = MarkUnreadSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6068,12 +7569,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/Rename" => {
                     #[allow(non_camel_case_types)]
                     struct RenameSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::RenameRequest> for RenameSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::RenameRequest>
+                    for RenameSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::RenameRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::RenameRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::rename(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::rename(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -6086,8 +7596,14 @@ pub mod chat_server {
                         let method = RenameSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6096,12 +7612,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/SetMeetingUrl" => {
                     #[allow(non_camel_case_types)]
                     struct SetMeetingUrlSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SetMeetingUrlRequest> for SetMeetingUrlSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::SetMeetingUrlRequest>
+                    for SetMeetingUrlSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SetMeetingUrlRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetMeetingUrlRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::set_meeting_url(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::set_meeting_url(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -6114,8 +7641,14 @@ pub mod chat_server {
                         let method = SetMeetingUrlSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6124,12 +7657,23 @@ pub mod chat_server {
                 "/samira.v2.Chat/AcceptInvitation" => {
                     #[allow(non_camel_case_types)]
                     struct AcceptInvitationSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::AcceptInvitationRequest> for AcceptInvitationSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::AcceptInvitationRequest>
+                    for AcceptInvitationSvc<T> {
                         type Response = super::Done;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::AcceptInvitationRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::AcceptInvitationRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::accept_invitation(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::accept_invitation(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -6142,8 +7686,14 @@ pub mod chat_server {
                         let method = AcceptInvitationSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6152,12 +7702,21 @@ pub mod chat_server {
                 "/samira.v2.Chat/Sync" => {
                     #[allow(non_camel_case_types)]
                     struct SyncSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::UnaryService<super::SyncRequest> for SyncSvc<T> {
+                    impl<T: Chat> tonic::server::UnaryService<super::SyncRequest>
+                    for SyncSvc<T> {
                         type Response = super::Changes;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SyncRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SyncRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::sync(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::sync(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -6170,8 +7729,14 @@ pub mod chat_server {
                         let method = SyncSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -6180,13 +7745,24 @@ pub mod chat_server {
                 "/samira.v2.Chat/Events" => {
                     #[allow(non_camel_case_types)]
                     struct EventsSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::ServerStreamingService<super::EventsRequest> for EventsSvc<T> {
+                    impl<
+                        T: Chat,
+                    > tonic::server::ServerStreamingService<super::EventsRequest>
+                    for EventsSvc<T> {
                         type Response = super::Event;
                         type ResponseStream = T::EventsStream;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::EventsRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::EventsRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::events(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::events(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -6199,8 +7775,14 @@ pub mod chat_server {
                         let method = EventsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.server_streaming(method, req).await;
                         Ok(res)
                     };
@@ -6209,16 +7791,24 @@ pub mod chat_server {
                 "/samira.v2.Chat/Write" => {
                     #[allow(non_camel_case_types)]
                     struct WriteSvc<T: Chat>(pub Arc<T>);
-                    impl<T: Chat> tonic::server::StreamingService<super::WriteRequest> for WriteSvc<T> {
+                    impl<T: Chat> tonic::server::StreamingService<super::WriteRequest>
+                    for WriteSvc<T> {
                         type Response = super::WriteReply;
                         type ResponseStream = T::WriteStream;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
-                            request: tonic::Request<tonic::Streaming<super::WriteRequest>>,
+                            request: tonic::Request<
+                                tonic::Streaming<super::WriteRequest>,
+                            >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Chat>::write(&inner, request).await };
+                            let fut = async move {
+                                <T as Chat>::write(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -6231,20 +7821,38 @@ pub mod chat_server {
                         let method = WriteSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.streaming(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
                 }
-                _ => Box::pin(async move {
-                    let mut response = http::Response::new(tonic::body::Body::default());
-                    let headers = response.headers_mut();
-                    headers.insert(tonic::Status::GRPC_STATUS, (tonic::Code::Unimplemented as i32).into());
-                    headers.insert(http::header::CONTENT_TYPE, tonic::metadata::GRPC_CONTENT_TYPE);
-                    Ok(response)
-                }),
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
             }
         }
     }

@@ -490,6 +490,7 @@ fn room_refusals_match_the_goldens() {
         ("refusal_room_too_many_rooms", RoomRefusal::TooManyRooms("bob".into())),
         ("refusal_room_is_webhook", RoomRefusal::IsWebhook("bob".into())),
         ("refusal_room_too_many_webhooks", RoomRefusal::TooManyWebhooks),
+        ("refusal_room_is_default", RoomRefusal::IsDefault),
     ] {
         owned(name, &Outcome::Refused(Refusal::Room(refusal)));
     }
@@ -500,6 +501,7 @@ fn message_refusals_match_the_goldens() {
     for (name, refusal) in [
         ("refusal_message_no_such_message", MessageRefusal::NoSuchMessage),
         ("refusal_message_not_sender", MessageRefusal::NotSender),
+        ("refusal_message_forwarded", MessageRefusal::Forwarded),
         ("refusal_message_mentions_all", MessageRefusal::MentionsAll),
         ("refusal_message_too_many_reactions", MessageRefusal::TooManyReactions),
         ("refusal_message_too_many_own_reactions", MessageRefusal::TooManyOwnReactions),

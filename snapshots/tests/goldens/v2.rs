@@ -84,6 +84,7 @@ const HELLO: Message<'_> = Message {
     pinned: false,
     replies: 0,
     imported: false,
+    thread: 0,
 };
 
 const MARK: Mark = Mark { conversation: 3, user: 2, delivered: 9, read: 8 };
@@ -131,6 +132,7 @@ fn revised() -> Message<'static> {
         pinned: true,
         replies: 2,
         imported: true,
+        thread: 2,
         ..HELLO
     }
 }
@@ -319,6 +321,7 @@ fn requests() -> Vec<Request<'static>> {
             pinned: true,
             reply_to: 12,
             unjoined: true,
+            thread: 9,
         }),
         Request::Upload(Blob { file: 0, key: 77, size: 2_100_000, digest: DIGEST }),
         Request::Discard(request::Discard { key: 77 }),

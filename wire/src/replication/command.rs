@@ -481,6 +481,8 @@ pub enum RoomRefusal {
     IsWebhook(String),
     /// The user has created [`crate::limits::WEBHOOKS_PER_USER_MAX`] webhooks that are not revoked.
     TooManyWebhooks,
+    /// New accounts join the room, so it must stay public and open.
+    IsDefault,
 }
 
 /// Reason why a reply, mention, edit or reaction is refused.
@@ -496,6 +498,8 @@ pub enum MessageRefusal {
     TooManyReactions,
     /// The user has [`crate::limits::REACTIONS_PER_USER_MAX`] reactions to the message.
     TooManyOwnReactions,
+    /// A forwarded message cannot be edited, because readers take it for somebody else's words.
+    Forwarded,
 }
 
 /// Reason why an upload or an attachment is refused. Variants are only ever appended.

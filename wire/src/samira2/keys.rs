@@ -356,6 +356,7 @@ pub const KEYS: &[&str] = &[
     "alarm_rooms",
     "imported",
     "former",
+    "thread",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

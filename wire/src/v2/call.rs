@@ -2,6 +2,8 @@
 //!
 //! Nodes check and forward signals, and store nothing of them. Delivery is best effort, so clients repeat them.
 
+use core::fmt;
+
 use super::List;
 use super::content::{messages, numbered};
 #[cfg(doc)]
@@ -12,6 +14,42 @@ pub const CALL_TEXT: &str = "📞 Call";
 
 /// Text to which the caller edits that message if nobody has answered or declined.
 pub const MISSED_CALL_TEXT: &str = "📞 Missed call";
+
+/// Text to which the caller edits that message if the callee has declined.
+pub const DECLINED_CALL_TEXT: &str = "📞 Declined call";
+
+/// How a call between two people has ended. The caller edits its message to this, in the form of [`fmt::Display`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CallOutcome {
+    /// Nobody has answered or declined.
+    Missed,
+    /// The callee has declined.
+    Declined,
+    /// They were connected for so many seconds.
+    Lasted(u32),
+}
+
+impl CallOutcome {
+    /// The outcome that a message with this text records, if any.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        match text {
+            MISSED_CALL_TEXT => Some(Self::Missed),
+            DECLINED_CALL_TEXT => Some(Self::Declined),
+            _ => text.strip_prefix(CALL_TEXT)?.strip_prefix(", ")?.strip_suffix(" s")?.parse().ok().map(Self::Lasted),
+        }
+    }
+}
+
+impl fmt::Display for CallOutcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Missed => f.write_str(MISSED_CALL_TEXT),
+            Self::Declined => f.write_str(DECLINED_CALL_TEXT),
+            Self::Lasted(seconds) => write!(f, "{CALL_TEXT}, {seconds} s"),
+        }
+    }
+}
 
 /// The start of the message that invites to a meeting. Its link follows.
 pub const MEETING_PREFIX: &str = "📹 Join the meeting: ";

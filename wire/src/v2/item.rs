@@ -62,10 +62,12 @@ messages! {
         forwarded: bool,
         /// Whether it is pinned in its conversation.
         pinned: bool,
-        /// Number of replies to it that are not deleted.
+        /// Number of replies to it that are not deleted. The first message of a thread counts the replies to those too.
         replies: u64,
         /// Whether an import has added it. Bots do not act on such messages.
         imported: bool,
+        /// Number of the first message of its thread, if it replies to a reply; otherwise 0.
+        thread: u64,
     }
 
     /// The reactions to a message that have the same emoji.

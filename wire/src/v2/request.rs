@@ -554,6 +554,8 @@ messages! {
         reply_to: u64,
         /// Whether to search what joining `conversation`, a public room, would show.
         unjoined: bool,
+        /// Filter: only replies in the thread that begins with the message with this number; 0 for no filter.
+        thread: u64,
     }
 
     /// Content of [`Request::Clear`].

@@ -103,6 +103,9 @@ impl Op for DeleteAccount {
         require_other_admin(state, at.user)?;
         // The next login would make a new account, without the blocks and bans of this one.
         require_local(state, at.user)?;
+        if at.has_0_3_rules() {
+            audit::record(state, at, AdminAct::DeleteAccount, Subject::user(at.user))?;
+        }
         delete(state, at, at.user)?;
         Ok(Outcome::Done)
     }
@@ -216,9 +219,7 @@ pub(crate) fn log_out_all<S: State>(state: &mut S, at: Context) -> RuleResult<S>
     for user in state.logged_in_users()? {
         log_out_everywhere(state, at, user, Revocation::Operator)?;
     }
-    if at.has_0_3_rules() {
-        state.write(&Change::LapsedDevicesRevoked { user: None })?;
-    }
+    devices::revoke_lapsed(state, at, None)?;
     audit::record(state, at, AdminAct::LogOutAll, Subject::default())?;
     Ok(Outcome::Done)
 }
@@ -233,8 +234,8 @@ pub(crate) fn log_out_everywhere<S: State>(
     for device in state.live_devices(user)? {
         devices::log_out(state, at, user, device, why)?;
     }
-    if at.has_0_3_rules() && why.is_deliberate() {
-        state.write(&Change::LapsedDevicesRevoked { user: Some(user) })?;
+    if why.is_deliberate() {
+        devices::revoke_lapsed(state, at, Some(user))?;
     }
     addresses::free_all(state, user)
 }

@@ -12,6 +12,7 @@ use super::alarm_lifecycle::rules_0_2;
 use super::blocks::{Contact, require_reach};
 use super::revisions::{find_message, is_outcome_of_revision, may_mention_all};
 use super::rooms::timeline;
+use super::threads;
 use crate::message::Details;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::rule::{Context, RuleResult, change_number, require};
@@ -106,8 +107,7 @@ pub(super) fn annotate<S: State>(
     state.write(&Change::MessageAnnotated { conversation, number, pinned, replies, changed })
 }
 
-/// Deletes an existing message. If it was a reply, the reply count of the message that it answered is decremented. An
-/// open alarm outlives its message.
+/// Deletes an existing message. An open alarm outlives its message.
 pub(super) fn delete_message<S: State>(
     state: &mut S,
     at: Context,
@@ -115,8 +115,8 @@ pub(super) fn delete_message<S: State>(
     number: u64,
 ) -> Result<(), S::Error> {
     rules_0_2::end_if_removed(state, at, conversation, number..=number)?;
-    let reply_to = state.details(conversation, number, 0)?.references.reply_to;
+    let details = state.details(conversation, number, 0)?;
     let changed = change_number(state);
     state.write(&Change::MessageDeleted { conversation, number, changed })?;
-    annotate(state, conversation, reply_to, |original| original.replies = original.replies.saturating_sub(1))
+    threads::remove_reply(state, conversation, &details)
 }

@@ -369,6 +369,12 @@ pub(crate) fn log_out<S: State>(
     Ok(())
 }
 
+/// Makes the devices of a user, or of all users, whose logins have merely lapsed count as logged out deliberately, so that
+/// they erase their history when they return.
+pub(crate) fn revoke_lapsed<S: State>(state: &mut S, at: Context, user: Option<u64>) -> Result<(), S::Error> {
+    if at.has_0_3_rules() { state.write(&Change::LapsedDevicesRevoked { user }) } else { Ok(()) }
+}
+
 /// The device with this id. It is refused unless `user` is logged in on it.
 pub(super) fn own_device<S: State>(state: &S, user: u64, device: u64) -> Result<Device, Rejection<S::Error>> {
     let found = state.device(device)?.filter(|found| found.live && found.user == user);

@@ -15,10 +15,10 @@ use wire::v2::{Code, request};
 
 use super::alarm_lifecycle::alerts::{Post, Verdict};
 use super::alarm_lifecycle::row::AlarmMessage;
-use super::annotations::{annotate, delete_message};
+use super::annotations::delete_message;
 use super::conversations::{check_peer, check_peer_name, direct_with};
 use super::rooms::timeline;
-use super::{audit, files, revisions};
+use super::{audit, files, revisions, threads};
 use crate::admin::Subject;
 use crate::alert::Alert;
 use crate::file::Stage;
@@ -188,7 +188,7 @@ impl Recipient<'_> {
             seq,
             references,
         })?;
-        annotate(state, conversation, references.reply_to, |original| original.replies += 1)?;
+        threads::add_reply(state, at, (conversation, number), references.reply_to)?;
         verdict.apply(state, at, AlarmMessage { room: conversation, number, id })?;
         Ok(match reach {
             Some(reach) => Outcome::Posted { conversation, number, id, reach },

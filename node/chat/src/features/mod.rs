@@ -40,7 +40,8 @@ pub mod settings;
 pub mod sign_in;
 pub mod signup;
 pub mod source_names;
-pub(crate) mod void;
+pub(crate) mod threads;
+mod void;
 pub mod webhooks;
 
 // Every op, under the name that has its log tag: that of its request, or one in `wire::replication::op`.

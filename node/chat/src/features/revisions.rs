@@ -69,7 +69,9 @@ impl Op for EditMessage<'_> {
             let is_open_alarm = state.alarm(conversation, number)?.is_some_and(|alarm| alarm.end.is_none());
             require(!is_open_alarm, AlarmRefusal::StillOpen)?;
         }
-        let References { reply_to, mentions: before, .. } = state.details(conversation, number, at.user)?.references;
+        let References { reply_to, mentions: before, forwarded, .. } =
+            state.details(conversation, number, at.user)?.references;
+        require(!forwarded || !at.has_0_3_rules(), MessageRefusal::Forwarded)?;
         let mentions = &mut mentions.clone();
         mention_author(state, (conversation, reply_to), at.user, mentions)?;
         if before == *mentions && state.text(conversation, number)?.as_deref() == Some(text) {

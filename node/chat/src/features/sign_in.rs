@@ -277,9 +277,7 @@ fn log_out_other_devices<S: State>(state: &mut S, at: Context, kept_device: u64)
             devices::log_out(state, at, at.user, device, Revocation::FactorEnrolled)?;
         }
     }
-    if at.has_0_3_rules() {
-        state.write(&Change::LapsedDevicesRevoked { user: Some(at.user) })?;
-    }
+    devices::revoke_lapsed(state, at, Some(at.user))?;
     addresses::free_all(state, at.user)?;
     state.write(&Change::InvitationsDropped(InvitationFilter::LoginOf(at.user)))
 }

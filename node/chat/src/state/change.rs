@@ -802,4 +802,13 @@ pub enum Change<'a> {
         /// Id of their user; `None` for all users.
         user: Option<u64>,
     },
+    /// A reply to a reply joins the thread of that one.
+    ThreadJoined {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the message.
+        number: u64,
+        /// Number of the first message of the thread.
+        thread: u64,
+    },
 }

@@ -388,6 +388,7 @@ impl Reader {
             edited_ms,
             pinned,
             replies: 0,
+            thread: 0,
             changed: 0,
             reactions: Vec::new(),
         };

@@ -350,6 +350,7 @@ mod tests {
             pinned: true,
             replies: big,
             imported: true,
+            thread: big,
         };
         let summary = Conversation {
             conversation: big,

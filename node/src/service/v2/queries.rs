@@ -79,6 +79,7 @@ impl QueryJob {
                 has_file: request.has_file,
                 mentioned: request.mentioned,
                 reply_to: given(request.reply_to),
+                thread: given(request.thread),
             },
             unjoined: request.unjoined,
         }))

@@ -224,6 +224,9 @@ impl From<&RoomRefusal> for Rejection {
             RoomRefusal::TooManyWebhooks => not_allowed(&format!(
                 "you have created {WEBHOOKS_PER_USER_MAX} webhooks: remove one from its room first"
             )),
+            RoomRefusal::IsDefault => not_allowed(
+                "new accounts join this room, so it stays public and open until an administrator chooses another default room",
+            ),
             RoomRefusal::UnknownUser(user) => (Code::NoSuchUser, format!("no account has the user id {user}")),
         };
         Rejection::new(code, text)
@@ -236,6 +239,7 @@ impl From<&MessageRefusal> for Rejection {
             MessageRefusal::NoSuchMessage => {
                 (Code::NoSuchMessage, "that message was deleted, or you cannot see it".into())
             }
+            MessageRefusal::Forwarded => (Code::NotYours, "a forwarded message cannot be edited".into()),
             MessageRefusal::NotSender => (Code::NotYours, "you can edit only your own messages".into()),
             MessageRefusal::MentionsAll => (
                 Code::NotAllowed,

@@ -264,6 +264,7 @@ pub(super) fn message(message: &Message, receiver: u64) -> item::Message<'_> {
         references: References { reply_to, ref mentions, ref files, forwarded },
         pinned,
         replies,
+        thread,
         changed,
         edited_ms,
         ref reactions,
@@ -293,6 +294,7 @@ pub(super) fn message(message: &Message, receiver: u64) -> item::Message<'_> {
         pinned,
         replies,
         imported: device == IMPORTER.device,
+        thread,
     }
 }
 

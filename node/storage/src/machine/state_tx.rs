@@ -613,6 +613,10 @@ impl Rows for Tx<'_> {
         name_erasure::erased_accounts(self.connection)
     }
 
+    fn nested_replies(&self) -> rusqlite::Result<Vec<[u64; 3]>> {
+        details::nested_replies(self.connection)
+    }
+
     fn blockers(&self, user: u64) -> rusqlite::Result<Vec<u64>> {
         records::blockers(self.connection, user)
     }
@@ -733,6 +737,9 @@ impl Rows for Tx<'_> {
             Change::MessageAnnotated { conversation, number, pinned, replies, changed } => {
                 details::annotate(db, (conversation, number), pinned, replies, changed)?;
                 self.revised(conversation, changed)?;
+            }
+            Change::ThreadJoined { conversation, number, thread } => {
+                details::set_thread(db, (conversation, number), thread)?
             }
             Change::PictureSet { user, room, id, jpeg } => self.set_picture([user, room], id, jpeg)?,
             Change::ProfileSet { id, picture, status, changed } => self.set_profile(id, picture, status, changed)?,

@@ -5,6 +5,7 @@
 use chat_state::admin::{Invitation, Report, ReportContext};
 use chat_state::features::blocks::{self, Contact, Decision};
 use chat_state::features::powers::{self, Power};
+use chat_state::room::RoomState;
 use chat_state::state::Lookup;
 use data_encoding::HEXLOWER;
 use wire::limits::{PEOPLE_COUNTED_MAX, REPLY_CONTENT_BYTES_MAX};
@@ -16,6 +17,7 @@ use super::people::{Person, Search};
 use super::sign_in::LoginStatus;
 use super::{QueryError, StateReader};
 use crate::tables::admin::{self, INVITATION, REPORT, WAS_USED, invitation_at, report_at};
+use crate::tables::rooms;
 use crate::tables::rows::{Prepared as _, capped, person_at, sql, u64_at};
 
 /// Upper bound of an attachment in a reply.
@@ -220,8 +222,16 @@ impl StateReader {
 
     /// The invitation or reset link with this digest, if it is valid at `now_ms`.
     pub fn valid_invitation(&self, digest: &[u8; 32], now_ms: u64) -> Result<Option<ListedInvitation>, QueryError> {
-        let found = self.invitation(digest)?.filter(|found| found.is_valid(now_ms));
-        found.map(|invitation| self.listed_invitation(digest, invitation)).transpose()
+        let Some(mut invitation) = self.invitation(digest)?.filter(|found| found.is_valid(now_ms)) else {
+            return Ok(None);
+        };
+        // The guest must not be promised a room that takes no members any more.
+        for id in std::mem::take(&mut invitation.rooms) {
+            if rooms::room(&self.connection, id)?.is_some_and(|(room, _)| room.state == RoomState::Live) {
+                invitation.rooms.push(id);
+            }
+        }
+        self.listed_invitation(digest, invitation).map(Some)
     }
 
     /// At most `count` invitations and reset links that are valid at `now_ms` or were used, the newest first,

@@ -43,6 +43,8 @@ pub enum CallScope {
 pub enum CallRefusal {
     /// The policy allows no calls.
     TurnedOff,
+    /// The account is a bot, which cannot talk and must not make a phone ring.
+    Bot,
     /// The conversation is the user's notes.
     NobodyElse,
     /// A message would be refused too, for this reason.
@@ -63,6 +65,9 @@ impl StateReader {
     pub fn call_scope(&self, user: u64, conversation: u64) -> Result<Result<CallScope, CallRefusal>, QueryError> {
         if !self.allows_calls()? {
             return Ok(Err(CallRefusal::TurnedOff));
+        }
+        if self.user(user)?.is_some_and(|account| account.flags.bot) {
+            return Ok(Err(CallRefusal::Bot));
         }
         let (scope, refusal) = match self.conversation(conversation)? {
             Some(direct) if direct.members.contains(&user) => {

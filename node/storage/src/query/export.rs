@@ -29,7 +29,7 @@ use super::timeline::COLUMNS;
 use super::{QueryError, StateReader};
 use crate::tables::rooms::{MEMBERSHIP, ROOM, membership_at, room_at};
 use crate::tables::rows::{FLAGS, Prepared as _, credential_at, flags_at, sql, u64_at};
-use crate::tables::{admin, files, imports, records, rooms};
+use crate::tables::{admin, details, files, imports, records, rooms};
 
 /// Errors of an export.
 #[derive(Debug, thiserror::Error)]
@@ -151,6 +151,8 @@ impl<'c> Export<'c> {
             "SELECT conversation, number FROM messages WHERE {KEPT}
              UNION SELECT conversation, reply_to FROM details JOIN messages USING (conversation, number)
                  WHERE {KEPT} AND reply_to <> 0
+             UNION SELECT conversation, thread FROM details JOIN messages USING (conversation, number)
+                 WHERE {KEPT} AND thread <> 0
              UNION SELECT room, number FROM alarms
              UNION SELECT conversation, number FROM reports WHERE number <> 0
              ORDER BY 1, 2"
@@ -320,6 +322,7 @@ impl<'c> Export<'c> {
                 edited_ms,
                 reactions,
                 pinned,
+                thread,
                 replies: _,
                 changed: _,
             } = details;
@@ -348,7 +351,10 @@ impl<'c> Export<'c> {
                         .map(person)
                         .collect();
                     let person = person(sender);
-                    let reply_to = self.position(id, reply_to);
+                    // An import finds the thread through the original, which a deleted one no longer tells.
+                    let is_cut_off =
+                        thread != 0 && details::read(self.connection, (id, reply_to), 0)?.references.reply_to == 0;
+                    let reply_to = self.position(id, if is_cut_off { thread } else { reply_to });
                     let files = self.files(files)?;
                     Line::Message(MessageLine {
                         conversation,

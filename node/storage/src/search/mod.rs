@@ -75,6 +75,8 @@ pub struct DetailFilter {
     pub mentioned: bool,
     /// Only replies to the message with this number.
     pub reply_to: Option<u64>,
+    /// Only replies in the thread that begins with the message with this number.
+    pub thread: Option<u64>,
 }
 
 impl DetailFilter {
@@ -83,12 +85,16 @@ impl DetailFilter {
             && (!self.has_file || !details.references.files.is_empty())
             && (!self.mentioned || (*sender != user && is_mentioned(&details.references.mentions, user)))
             && self.reply_to.is_none_or(|number| details.references.reply_to == number)
+            && self.thread.is_none_or(|number| details.first_of_thread() == Some(number))
     }
 
     /// The smallest partial index that has all candidates, and its condition.
     fn index(self) -> Option<(&'static str, &'static str)> {
         Some(match self {
             Self { reply_to: Some(_), .. } => ("details_by_reply", "reply_to > 0 AND reply_to = ?1"),
+            Self { thread: Some(_), .. } => {
+                ("details_by_thread", "reply_to > 0 AND coalesce(nullif(thread, 0), reply_to) = ?1")
+            }
             Self { pinned: true, .. } => ("details_pinned", "pinned"),
             Self { has_file: true, .. } => ("details_with_files", "files IS NOT NULL"),
             Self { mentioned: true, .. } => ("details_with_mentions", "mentions IS NOT NULL"),
@@ -254,8 +260,9 @@ impl Hits<'_> {
         );
         let state = self.state;
         let search = self.search;
+        let original = search.details.reply_to.or(search.details.thread).unwrap_or(0);
         let next = |conversation, floor, below| {
-            let bounds = [search.details.reply_to.unwrap_or(0), conversation, floor, below, search.before].map(capped);
+            let bounds = [original, conversation, floor, below, search.before].map(capped);
             state.find_one(&query, bounds, |row| Ok((u64_at(row, 0)?, conversation, floor, u64_at(row, 1)?)))
         };
         let mut newest = BinaryHeap::new();

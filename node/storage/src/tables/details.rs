@@ -31,7 +31,7 @@ pub(crate) fn read(connection: &Connection, (conversation, number): Key, user: u
         Ok(Reaction { emoji, count, own })
     };
     let found = connection.find_one(
-        "SELECT reply_to, mentions, changed, edited_ms, counts, files, forwarded, pinned, replies FROM details
+        "SELECT reply_to, mentions, changed, edited_ms, counts, files, forwarded, pinned, replies, thread FROM details
          WHERE conversation = ?1 AND number = ?2",
         [conversation, number].map(sql),
         |row| {
@@ -46,6 +46,7 @@ pub(crate) fn read(connection: &Connection, (conversation, number): Key, user: u
                 edited_ms: u64_at(row, 3)?,
                 pinned: row.get(7)?,
                 replies: u64_at(row, 8)?,
+                thread: u64_at(row, 9)?,
                 reactions: list_at(row, 4)?.into_iter().map(reaction).collect::<rusqlite::Result<_>>()?,
             })
         },
@@ -108,6 +109,22 @@ pub(crate) fn annotate(
         "INSERT INTO details (conversation, number, pinned, replies, changed) VALUES (?1, ?2, ?3, ?4, ?5)
          ON CONFLICT DO UPDATE SET pinned = ?3, replies = ?4, changed = ?5",
         [conversation, number, pinned.into(), replies, changed].map(sql),
+    )
+}
+
+pub(crate) fn set_thread(connection: &Connection, (conversation, number): Key, thread: u64) -> rusqlite::Result<()> {
+    let statement = "UPDATE details SET thread = ?3 WHERE conversation = ?1 AND number = ?2";
+    connection.write(statement, [conversation, number, thread].map(sql))
+}
+
+/// See [`chat_state::state::Rows::nested_replies`].
+pub(crate) fn nested_replies(connection: &Connection) -> rusqlite::Result<Vec<[u64; 3]>> {
+    connection.find_all(
+        "SELECT reply.conversation, reply.number, reply.reply_to FROM details AS reply
+         JOIN details AS original ON (original.conversation, original.number) = (reply.conversation, reply.reply_to)
+         WHERE reply.reply_to > 0 AND original.reply_to > 0 ORDER BY 1, 2",
+        [],
+        |row| Ok([u64_at(row, 0)?, u64_at(row, 1)?, u64_at(row, 2)?]),
     )
 }
 

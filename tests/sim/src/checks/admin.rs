@@ -83,6 +83,8 @@ pub(crate) struct Administration {
     pub(crate) blocks: BTreeSet<(u64, u64)>,
     /// Messages that are neither deleted nor expired, in all conversations.
     pub(crate) messages: BTreeMap<Position, Posted>,
+    /// For each reply, the number of the first message of its thread.
+    threads: BTreeMap<Position, u64>,
     /// Members of each direct conversation.
     pub(crate) directs: BTreeMap<u64, Vec<u64>>,
     /// Messages that expiry, erasure or a report has removed, until the caller takes them.
@@ -215,6 +217,7 @@ impl Administration {
                     !message.references.forwarded || forwards.any(is_original),
                     "a forward copies what its sender may see: {row:?}"
                 );
+                self.check_thread((conversation, message.number), message.references.reply_to, group)?;
                 self.messages.insert((conversation, message.number), message.clone());
             }
             Row::Edit { position, .. } | Row::Reaction { position, .. } => {
@@ -224,10 +227,15 @@ impl Administration {
             Row::LateFiles { position, .. } => {
                 ensure!(self.messages.contains_key(&position), "a deleted message stays away: {row:?}");
             }
+            // Checked with its message.
+            Row::Thread { .. } => {}
             Row::Annotation { position, pinned, replies, .. } => {
                 ensure!(self.messages.contains_key(&position), "a deleted message stays away: {row:?}");
                 let later = self.messages.range(position..(position.0, u64::MAX));
-                let count = later.filter(|(_, reply)| reply.references.reply_to == position.1).count();
+                let is_below = |(at, reply): &(&Position, &Posted)| {
+                    reply.references.reply_to == position.1 || self.threads.get(at) == Some(&position.1)
+                };
+                let count = later.filter(is_below).count();
                 ensure!(count as u64 == replies, "a message counts its replies: {row:?} has {count}");
                 let is_same = group.rooms.versions.current(position).is_none_or(|version| version.pinned == pinned);
                 ensure!(
@@ -338,6 +346,21 @@ impl Administration {
             _ => {}
         }
         self.audit.push(audit);
+        Ok(())
+    }
+
+    /// Records the thread of a new message. A reply to a reply must name the first message above it.
+    fn check_thread(&mut self, position: Position, reply_to: u64, group: &Group<'_>) -> Result<()> {
+        let original = (position.0, reply_to);
+        let expected = self.threads.get(&original).copied().filter(|_| self.messages.contains_key(&original));
+        let named = group.rows.iter().find_map(|row| match *row {
+            Row::Thread { position: joined, first } if joined == position => Some(first),
+            _ => None,
+        });
+        ensure!(named == expected, "a thread has everything below its first message: {position:?} is in {named:?}");
+        if reply_to != 0 {
+            self.threads.insert(position, expected.unwrap_or(reply_to));
+        }
         Ok(())
     }
 

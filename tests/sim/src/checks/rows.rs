@@ -132,6 +132,7 @@ pub(crate) enum Row {
     Deletion { conversation: u64, number: u64, changed: u64 },
     Edit { position: Position, text: String, mentions: Vec<u64>, changed: u64 },
     Reaction { position: Position, user: u64, emoji: String, is_on: bool, count: u64, changed: u64 },
+    Thread { position: Position, first: u64 },
     Annotation { position: Position, pinned: bool, replies: u64, changed: u64 },
     LateFiles { position: Position, text: String, files: Vec<Attachment>, changed: u64 },
     Profile { id: u64 },
@@ -212,6 +213,9 @@ impl Row {
             }
             Change::MessageAnnotated { conversation, number, pinned, replies, changed } => {
                 Row::Annotation { position: (conversation, number), pinned, replies, changed }
+            }
+            Change::ThreadJoined { conversation, number, thread } => {
+                Row::Thread { position: (conversation, number), first: thread }
             }
             Change::FilesAttached { conversation, number, text, files, changed, .. } => {
                 Row::LateFiles { position: (conversation, number), text: text.into(), files: files.into(), changed }

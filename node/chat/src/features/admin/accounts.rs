@@ -177,7 +177,8 @@ fn resolve<S: State>(state: &mut S, at: Context, id: u64, delete: bool) -> Resul
     }
     state.write(&Change::ReportDropped(id))?;
     let act = if delete { AdminAct::DeleteReported } else { AdminAct::DismissReport };
-    Ok(audit::record(state, at, act, Subject { value: id, ..Subject::user(report.sender) })?)
+    let room = if report.sender == 0 && at.has_0_3_rules() { conversation } else { 0 };
+    Ok(audit::record(state, at, act, Subject { value: id, room, ..Subject::user(report.sender) })?)
 }
 
 /// Deletes a batch of the messages of an account that was deleted with them.

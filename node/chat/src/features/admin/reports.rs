@@ -185,7 +185,7 @@ fn copy_message<S: State>(
 
     // Every field is named, as in `copy_person`. Those that are left out are the work of other people, or would show the
     // administrators more of the conversation than this one message.
-    let Details { references, edited_ms, changed: _, reactions: _, pinned: _, replies: _ } =
+    let Details { references, edited_ms, changed: _, reactions: _, pinned: _, replies: _, thread: _ } =
         state.details(conversation, number, by)?;
     let References { files, forwarded, reply_to: _, mentions: _ } = references;
     Ok(Evidence {

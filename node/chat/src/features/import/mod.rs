@@ -799,7 +799,7 @@ impl<S: State> Importer<'_, S> {
     fn append(&mut self, message: Message, hashes: &[[u8; 32]]) -> Step<S, u64> {
         let Message { conversation, sender, time_ms, ref text, notice, details, id: _, number: _, device: _, seq: _ } =
             message;
-        let Details { references, edited_ms, pinned, changed: _, reactions: _, replies: _ } = details;
+        let Details { references, edited_ms, pinned, changed: _, reactions: _, replies: _, thread: _ } = details;
         let number = self.state.last_number(conversation)? + 1;
         if let Some(notice) = notice {
             let id = change_number(self.state);
@@ -818,7 +818,7 @@ impl<S: State> Importer<'_, S> {
         let references = &References { reply_to, mentions, files, forwarded };
         self.write(&Change::MessageAdded { id, conversation, number, sender, time_ms, text, writer, seq, references })?;
 
-        annotate(self.state, conversation, reply_to, |original| original.replies += 1)?;
+        super::threads::add_reply(self.state, self.at, (conversation, number), reply_to)?;
         if pinned {
             annotate(self.state, conversation, number, |details| details.pinned = true)?;
         }

@@ -224,7 +224,12 @@ impl Op for ConfigureRoom<'_> {
             incident::require_none_open(&was, at)?;
         }
 
-        if !is_own_right {
+        let takes_new_accounts = |room: &Room| room.public && room.state == RoomState::Live;
+        if at.has_0_3_rules() && takes_new_accounts(&was) && !takes_new_accounts(&room) {
+            require(state.policy(Setting::DefaultRoom)? != Some(id), RoomRefusal::IsDefault)?;
+        }
+
+        if !is_own_right || (room.state == RoomState::Gone && at.has_0_3_rules()) {
             let act = if room.state == RoomState::Gone { AdminAct::DeleteRoom } else { AdminAct::ConfigureRoom };
             audit::record(state, at, act, Subject { room: id, ..Subject::default() })?;
         }

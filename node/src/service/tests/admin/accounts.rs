@@ -132,6 +132,17 @@ async fn bot_logs_in_with_its_token_until_that_is_replaced_or_revoked() {
 }
 
 #[tokio::test]
+async fn bot_cannot_ring_a_person() {
+    let (mut node, [admin]) = Node::with_admin(Rates::OFF, ["admin"]).await;
+    node.write(admin, "bot", json!({"username": "freezer", "digest": sha256(PASSWORD)})).await;
+    let bot = node.enter(Codec::Samira2, "login", "freezer", json!({"calls": true})).await;
+    let sent = node.write(admin, "send", json!({"username": "freezer", "text": "hello"})).await;
+    let kind = wire::v2::call::SignalKind::Ring.number();
+    let ring = json!({"conversation": sent["conversation"], "call": 77, "kind": kind, "from_endpoint": 1});
+    assert_eq!(node.ask(bot, "signal", ring).await["error"]["text"], "a bot cannot call");
+}
+
+#[tokio::test]
 async fn role_is_pushed_and_the_last_administrator_stays() {
     let (mut node, [ann, bob]) = Node::with_admin(Rates::OFF, ["ann", "bob"]).await;
     assert_eq!(node.pushed(ann)[0]["update"]["account"]["admin"], true);

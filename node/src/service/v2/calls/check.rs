@@ -119,6 +119,7 @@ fn decide(
 fn rejection_of(refusal: &CallRefusal, stale: bool) -> Rejection {
     match refusal {
         CallRefusal::TurnedOff => Rejection::new(Code::NotAllowed, "an administrator has turned calls off"),
+        CallRefusal::Bot => Rejection::new(Code::NotAllowed, "a bot cannot call"),
         CallRefusal::NobodyElse => Rejection::new(Code::NotAllowed, "you cannot call yourself"),
         CallRefusal::AsMessage(Refusal::NoSuchConversation) => Rejection::no_such_conversation(stale),
         CallRefusal::AsMessage(Refusal::Admin(AdminRefusal::BlockedBy(name))) => {

@@ -7,7 +7,7 @@ use chat_state::op::Prepare as _;
 use chat_state::resolve::Chat;
 use wire::limits::{REACTIONS_MAX, REACTIONS_PER_USER_MAX, SMALL_ROOM_MEMBERS_MAX};
 use wire::replication::command::MessageRefusal::{self, *};
-use wire::replication::op::Auth;
+use wire::replication::op::{Auth, CLUSTER_VERSION, VERSION_0_2};
 use wire::v2::item::MENTION_ALL;
 use wire::v2::request;
 use wire::v2::room::Role;
@@ -204,6 +204,50 @@ fn reply_is_counted_and_mentions_the_author_until_it_is_deleted() {
         assert_eq!((talk.details(ann, number).replies, talk.mentions(ann)), (1, vec![number + 1]));
         talk.state.accept(bob, ops::delete(Chat::Id(id), vec![number + 1]));
         assert_eq!((talk.details(ann, number).replies, talk.mentions(ann)), (0, vec![]));
+    }
+}
+
+#[test]
+fn thread_counts_and_keeps_everything_below_its_first_message() {
+    for mut talk in Talk::both("question") {
+        let (id, first, [ann, bob, _]) = (talk.id, talk.number, talk.users);
+        for (user, reply_to) in [(bob, first), (ann, first + 1), (bob, first + 2)] {
+            talk.state.accept(user, ops::post(id, "reply", reply_to, &[]));
+        }
+        assert_eq!(talk.details(ann, first).replies, 3);
+
+        talk.state.accept(bob, ops::delete(Chat::Id(id), vec![first + 1]));
+        assert_eq!(talk.details(ann, first).replies, 2);
+        talk.state.accept(bob, ops::delete(Chat::Id(id), vec![first + 3]));
+        assert_eq!(talk.details(ann, first).replies, 1);
+
+        talk.state.accept(ann, ops::delete(Chat::Id(id), vec![first]));
+        talk.state.accept(bob, ops::post(id, "late", first + 2, &[]));
+        assert_eq!([2, 4].map(|later| talk.details(ann, first + later).first_of_thread()), [Some(first); 2]);
+    }
+}
+
+#[test]
+fn upgrade_adds_older_replies_to_their_threads() {
+    let (mut f, [ann, bob]) = Fixture::at_version(VERSION_0_2, ["ann", "bob"]);
+    let room = f.create_room(ann, PRIVATE, &[bob]);
+    let first = f.post(ann, room, "question");
+    for reply_to in first..first + 3 {
+        f.accept(bob, ops::post(room, "reply", reply_to, &[]));
+    }
+    f.cluster_version = CLUSTER_VERSION;
+    f.post(ann, room, "upgraded");
+    assert_eq!(f.number(&format!("SELECT replies FROM details WHERE number = {first}")), 3);
+    assert_eq!(f.number(&format!("SELECT count(*) FROM details WHERE thread = {first}")), 2);
+}
+
+#[test]
+fn forwarded_message_cannot_be_rewritten() {
+    for mut talk in Talk::both("as it was said") {
+        let (id, number, bob) = (talk.id, talk.number, talk.users[1]);
+        let forward = request::Forward { conversation: id, user: 0, source: id, number, seq: 0 };
+        talk.state.accept(bob, forward.prepare().unwrap());
+        talk.refuse(bob, ops::edit(id, number + 1, "never said", &[]), Forwarded);
     }
 }
 

@@ -4,7 +4,7 @@ use std::assert_matches;
 
 use chat_state::credential::StoredCredential;
 use chat_state::features::rooms::settings::Settings;
-use chat_state::features::{Invite, Register, ResetPassword, SetPassword, SetUp, Signup};
+use chat_state::features::{Invite, Register, ResetPassword, SetPassword, SetUp, Signup, SubmitReport};
 use wire::limits::{INVITATIONS_MAX, RESET_VALID_MS_MAX};
 use wire::replication::command::RoomRefusal;
 use wire::v2::admin::SignupMode;
@@ -180,6 +180,17 @@ fn first_administrator_owns_the_default_room_that_everybody_joins() {
     assert_eq!(f.register("ann", 2), Outcome::UserCreated { user: 2 });
     assert_eq!((f.number("SELECT sum(id) FROM users WHERE admin"), f.role(room, 2)), (2, Role::Owner));
     assert_eq!(f.operate(set_up(3)), no(AdminRefusal::NeedsAdmin));
+}
+
+#[test]
+fn dismissed_report_about_a_room_that_nobody_has_named_names_it_in_the_audit_log() {
+    let (mut f, []) = Fixture::with_users([]);
+    f.operate(set_up(1));
+    let cat = f.signup("cat");
+    f.accept(cat, op(SubmitReport { conversation: 1, number: 0, user: 0, reason: "rude", screenshots: Vec::new() }));
+    let report = f.number("SELECT id FROM reports");
+    assert_eq!(f.operate(op(Administer::Resolve { report, delete: false })), Outcome::Done);
+    assert_eq!(f.number("SELECT count(*) FROM audit WHERE room_name = 'General'"), 1);
 }
 
 #[test]

@@ -106,6 +106,29 @@ fn moderation_and_deletion_of_a_foreign_room_are_audited() {
 }
 
 #[test]
+fn deletions_of_an_own_room_or_account_are_audited() {
+    let (mut f, [ann, bob]) = Fixture::administered(["ann", "bob"]);
+    let room = f.create_room(ann, PRIVATE, &[]);
+    f.accept(ann, f.configure(room, Room { gone: true, ..PRIVATE }));
+    assert_eq!(f.last_audited(), (AdminAct::DeleteRoom, ann, 0));
+    f.accept(bob, ops::delete_account());
+    assert_eq!(f.last_audited(), (AdminAct::DeleteAccount, bob, bob));
+}
+
+#[test]
+fn default_room_stays_public_and_open() {
+    let (mut f, [ann]) = Fixture::administered(["ann"]);
+    let public = Room { public: true, ..PRIVATE };
+    let room = f.create_room(ann, public, &[]);
+    f.accept(ann, policy(Setting::DefaultRoom, room));
+    for closed in [PRIVATE, Room { archived: true, ..public }, Room { gone: true, ..public }] {
+        f.refuse(ann, f.configure(room, closed), wire::replication::command::RoomRefusal::IsDefault);
+    }
+    f.accept(ann, policy(Setting::DefaultRoom, 0));
+    f.accept(ann, f.configure(room, Room { archived: true, ..public }));
+}
+
+#[test]
 fn moderation_pushes_only_its_own_class_out_of_the_audit_log() {
     let (mut f, [_, bob]) = Fixture::administered(["ann", "bob"]);
     let room = f.create_room(bob, PRIVATE, &[]);
