@@ -8,11 +8,11 @@ use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
-use client_core::link::Link;
 use client_native::env::Clock;
 use client_native::platform::{self, LocalStream};
 use client_native::profile;
 
+use crate::argument::LinkArgument;
 use crate::signal::{self, Signal};
 
 /// Number of attempts to take the window lock or reach its holder. Retries are needed because the first instance may be
@@ -26,7 +26,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Makes this process the owner of the profile's window, and returns the lock that it must hold. If another instance
 /// owns the window, passes `link` to that instance and returns `None`.
-pub(crate) fn claim(profile: &Path, link: Option<&Link>) -> io::Result<Option<File>> {
+pub(crate) fn claim(profile: &Path, link: Option<&LinkArgument>) -> io::Result<Option<File>> {
     profile::create_directory(profile)?;
     let lock = File::options().create(true).truncate(false).write(true).open(profile.join("window.lock"))?;
     let socket = profile.join("window.sock");
@@ -47,9 +47,9 @@ pub(crate) fn claim(profile: &Path, link: Option<&Link>) -> io::Result<Option<Fi
     Err(io::ErrorKind::TimedOut.into())
 }
 
-fn hand_over(socket: &Path, link: Option<&Link>) -> io::Result<()> {
+fn hand_over(socket: &Path, link: Option<&LinkArgument>) -> io::Result<()> {
     let mut stream = platform::connect(socket)?;
-    stream.write_all(link.map(Link::to_string).unwrap_or_default().as_bytes())?;
+    stream.write_all(link.map(LinkArgument::to_string).unwrap_or_default().as_bytes())?;
     stream.shutdown(Shutdown::Write)?;
     // Wait until the other instance closes the connection, because Windows discards unread data when its sender exits.
     stream.set_read_timeout(Some(REQUEST_TIMEOUT))?;

@@ -9,6 +9,7 @@
 //! between operating systems. `language` and `region` set up the translation, and `strings` has the texts.
 #![windows_subsystem = "windows"]
 
+mod argument;
 mod discovery;
 mod frames;
 mod instance;
@@ -22,6 +23,7 @@ mod program;
 mod region;
 mod signal;
 mod sound;
+mod spelling;
 mod strings;
 mod transfers;
 mod tray;
@@ -31,10 +33,10 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser};
-use client_core::link::Link;
 use client_native::net::driver::Settings;
 use client_native::options::Options;
 
+use argument::LinkArgument;
 use frames::Frames;
 use preferences::Preferences;
 use program::Program;
@@ -43,8 +45,8 @@ use program::Program;
 #[derive(Debug, Parser)]
 #[command(name = "client-fltk", version)]
 struct Cli {
-    /// Invitation, password reset link or client link to open. Overrides --connect
-    link: Option<Link>,
+    /// Link to a conversation or a message, or else an invitation, reset link or client link, which overrides --connect
+    link: Option<LinkArgument>,
     #[command(flatten)]
     options: Options,
     /// Text size for this start, such as 1.5. Settings has it too
@@ -81,13 +83,14 @@ fn main() -> ExitCode {
     platform::init_process();
     let matches = command_line::variables::ignore_empty(Cli::command()).get_matches();
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    let (link, place) = match cli.link {
+        Some(LinkArgument::Cluster(link)) => (Some(link), None),
+        other => (None, other),
+    };
     let settings = match cli.options.into_settings() {
-        Ok(settings) => Settings {
-            shares_profile: true,
-            may_replace_pin: cli.link.is_none(),
-            link: cli.link.or(settings.link),
-            ..settings
-        },
+        Ok(settings) => {
+            Settings { shares_profile: true, may_replace_pin: link.is_none(), link: link.or(settings.link), ..settings }
+        }
         Err(error) => {
             eprintln!("error: {error}");
             return ExitCode::from(2);
@@ -97,7 +100,8 @@ fn main() -> ExitCode {
     let profile = settings.directory.clone().expect("the options name a directory");
     // `Ok(None)` means that another instance has this profile open and was asked to show its window. An error is
     // ignored here, because the driver will report what is wrong with the profile.
-    let lock = instance::claim(&profile, settings.link.as_ref());
+    let lock =
+        instance::claim(&profile, place.clone().or_else(|| settings.link.clone().map(LinkArgument::Cluster)).as_ref());
     if let Ok(None) = lock {
         return ExitCode::SUCCESS;
     }
@@ -108,6 +112,9 @@ fn main() -> ExitCode {
         );
     }
     let languages = language::install(&profile, preferences.language.as_deref());
+    if place.is_some() {
+        signal::send(signal::Signal::Raise(place));
+    }
     let is_hidden = cli.background && preferences.keeps_running;
     Program::new(settings, profile, preferences, languages, frames.clone()).run(is_hidden);
     if let (Some(path), Some(report)) = (cli.frames, frames.report())

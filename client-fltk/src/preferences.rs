@@ -32,6 +32,10 @@ pub(crate) struct Preferences {
     pub(crate) language: Option<String>,
     /// Whether closing the window leaves the program in the tray.
     pub(crate) keeps_running: bool,
+    /// Whether the user has turned the spelling check off.
+    pub(crate) ignores_spelling: bool,
+    /// The words that the user has added to the dictionary.
+    pub(crate) own_words: Vec<String>,
     /// Whether the program starts at login. This is read from the system's autostart entry, and is not stored in the
     /// file.
     #[serde(skip)]

@@ -6,13 +6,13 @@ use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
 use client_core::app::Theme;
-use client_core::link::Link;
 
+use crate::argument::LinkArgument;
 use crate::discovery::Cluster;
 
 pub(crate) enum Signal {
     /// Show the window, and open this link in it.
-    Raise(Option<Link>),
+    Raise(Option<LinkArgument>),
     /// The notification of this conversation was clicked.
     Open(u64),
     /// An alarm has begun to ring.
@@ -25,6 +25,8 @@ pub(crate) enum Signal {
     Quit,
     /// The system has changed to this theme.
     SystemTheme(Theme),
+    /// The dictionaries have been read, so that mistakes can be underlined.
+    SpellerLoaded,
     /// A search of the local network has ended.
     Found(Vec<Cluster>),
 }

@@ -38,6 +38,7 @@ pub(crate) const COMPARE_PIN: Text =
     text!("Anybody can announce a server. Connect only if your administrator's link has this pin after the #:");
 /// The pin is the fingerprint of the server's key.
 pub(crate) const LINK_WITHOUT_PIN: Text = text!("This link has no pin, so it was ignored. Open it in a browser.");
+pub(crate) const PLACE_OF_OTHER_SITE: Text = text!("This link leads to a conversation on another server.");
 pub(crate) const STORAGE_HAS_FAILED: Text = text!(
     "This device's storage has failed. Close the program. Messages that were already sent are safe on the servers."
 );
@@ -81,6 +82,9 @@ pub(crate) fn to_unread(number: &dyn Display) -> String {
 
 // The menu of a text field.
 
+pub(crate) const CHECK_SPELLING: Text = text!("Check spelling");
+pub(crate) const STOP_CHECKING_SPELLING: Text = text!("Stop checking spelling");
+pub(crate) const ADD_TO_DICTIONARY: Text = text!("Add to dictionary");
 pub(crate) const CUT: Text = text!("Cut");
 pub(crate) const PASTE: Text = text!("Paste");
 pub(crate) const SELECT_ALL_TEXT: Text = text!("Select all");

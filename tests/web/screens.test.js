@@ -38,14 +38,15 @@ test("on a slow link, an old pin leads to a thread whose replies are far apart",
   await openConversation(page, "lab");
 
   await page.getByRole("button", { name: "Pinned message Who has the spare probe?" }).click();
-  await button(page, "1 reply").first().click();
+  await button(page, "2 replies").first().click();
   await page.getByRole("heading", { name: "Thread" }).waitFor();
   await page.keyboard.type("Found it");
   await page.keyboard.press("Enter");
-  await message(page, "Are you sure?").waitFor();
+  const thread = page.locator(".conversation");
+  await message(thread, "Are you sure?").waitFor();
   assert.equal((await waitForNewest("Found it")).reply_to, original);
-  await page.getByRole("log").getByText("3 replies").waitFor();
-  assert.equal(await messages(page).count(), 4);
+  await thread.getByRole("log").getByText("3 replies").waitFor();
+  assert.equal(await messages(thread).count(), 4);
   await look(page, "thread");
 
   await page.keyboard.type("half a thought");

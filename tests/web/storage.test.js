@@ -1,15 +1,10 @@
 // What the browser client stores, and what it does when it cannot.
 
 import assert from "node:assert/strict";
-import { createHash } from "node:crypto";
-import { cp, readFile, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
 import { test } from "node:test";
 
-import {
-  WEB_FILES, composer, conversations, logIn, message, openConversation, send, signUp, startBrowser, startCluster,
-  temporaryDirectory, waitFor,
-} from "./harness.js";
+import { composer, conversations, logIn, message, openConversation, send, signUp, startBrowser, startCluster, waitFor } from "./harness.js";
+import { startUpgradable } from "./support/builds.js";
 import { inWorker, installed, startDevice, type } from "./support/device.js";
 
 /** Random sequences of the store suite. Each takes about 30 fsyncs. */
@@ -146,30 +141,13 @@ test("the service worker serves nothing that a script has planted in its cache",
 });
 
 test("the service worker installs only a whole build, and never an older one", async (t) => {
-  const webFiles = await temporaryDirectory(t);
-  await cp(WEB_FILES, webFiles, { recursive: true });
-  const read = (name) => readFile(join(WEB_FILES, name), "utf8");
-  const [worker, index] = await Promise.all([read("sw.js"), read("index.html")]);
-  const [base] = index.match(/\/v\/\w+/);
-  const built = Number(worker.match(/BUILT = Number\("(\d+)"\)/)[1]);
-
-  const cluster = await startCluster(t, { webFiles });
+  const { cluster, serve } = await startUpgradable(t);
   const { browser, page } = await startDevice(t, cluster, "ann", await cluster.user("bob"));
   await installed(page);
 
   /** Serves a copy of the build under another hash, and returns the state in which its service worker ends. */
-  async function deploy(hash, age, { isWhole = true, indexHash = hash } = {}) {
-    await cp(join(WEB_FILES, base), join(webFiles, "v", hash), { recursive: true });
-    const remove = (path) => Promise.all([path, `${path}.br`, `${path}.gz`].map((it) => rm(join(webFiles, it), { force: true })));
-    await Promise.all(["sw.js", "index.html", `v/${hash}/main.js`].map(remove));
-    const rebase = (text, hash) => text.replaceAll(base, `/v/${hash}`);
-    const main = await read(`${base}/main.js`);
-    if (isWhole) await writeFile(join(webFiles, "v", hash, "main.js"), rebase(main, hash));
-    const sha256 = (text) => createHash("sha256").update(text).digest("hex");
-    const rehashed = [main, index].reduce((text, file) => text.replace(sha256(file), sha256(rebase(file, hash))), worker);
-    await writeFile(join(webFiles, "sw.js"), rebase(rehashed, hash).replace(`"${built}"`, `"${built + age}"`));
-    await writeFile(join(webFiles, "index.html"), rebase(index, indexHash));
-    await waitFor("the node to serve it", async () => (await (await fetch(`${cluster.url}/sw.js`)).text()).includes(hash));
+  async function deploy(...build) {
+    await serve(...build);
     return page.evaluate(async () => {
       const { installing } = await (await navigator.serviceWorker.ready).update();
       while (!["activated", "redundant"].includes(installing.state)) {

@@ -438,7 +438,7 @@ fn send(
     if let Some((conversation, number)) = conversation.zip(reply_to) {
         messaging::drop_echoed_mention_of_everybody(&mut client, conversation, number, &mut mentions);
     }
-    let references = References { reply_to: reply_to.unwrap_or(0), mentions, files, forwarded: false };
+    let references = References { reply_to: reply_to.unwrap_or(0), mentions, files, ..References::default() };
     let ticket = client.send(Command::Write(Write::Send { to: to.clone(), text: text.into(), references }))?;
     if queue {
         let kept = client.wait(|client| Ok(client.has_answer(ticket) || client.key(ticket).is_some()))?;

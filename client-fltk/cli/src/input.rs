@@ -3,6 +3,7 @@
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Read};
 
+use client_core::terminal::stripped;
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 use wire::text::{CharAt, is_control, with_line_feeds};
 
@@ -43,17 +44,6 @@ fn checked(text: &str, strip_controls: bool) -> Result<String, CliError> {
         ))),
         None => Ok(text),
     }
-}
-
-/// Removes escape sequences and control characters. A lone carriage return becomes a line feed: dropping it would join
-/// two lines, and dropping the line that it overwrites could lose text.
-fn stripped(text: &str) -> String {
-    // Line by line, so that an unterminated escape sequence cannot swallow the rest of the text.
-    let lines = text.split('\n').map(|line| {
-        let line = anstream::adapter::strip_str(line).to_string();
-        line.trim_matches('\r').replace('\r', "\n").replace(is_control, "")
-    });
-    lines.collect::<Vec<_>>().join("\n").trim_end_matches('\n').to_owned()
 }
 
 fn too_long() -> CliError {

@@ -179,6 +179,14 @@ pub enum Command {
         /// The new message.
         write: Write,
     },
+    /// Puts another message in the place of a queued one, whose command stays open. Answered with [`Answer::Done`], or with
+    /// [`Failure::TooLate`] if the old one is no longer queued.
+    Replace {
+        /// Key of the queued message.
+        key: u64,
+        /// The new message.
+        write: Write,
+    },
     /// Deletes all that this device holds of a room which the user is no longer in, including the draft and unsent
     /// messages. Answered with [`Answer::Done`], or with [`Failure::NotNow`] while a message to it is in flight.
     RemoveRoom {
@@ -235,6 +243,8 @@ pub enum Command {
     },
     /// Sets (true) or clears a flag on this device alone. Answered with [`Answer::Done`] once that is on disk.
     SetSetupFlag(SetupFlag, bool),
+    /// Folds (true) or unfolds a section of the list on this device alone. Answered with [`Answer::Done`].
+    Fold(crate::model::Section, bool),
     /// Fetches the next unread messages from the backlog. Answered with [`Answer::Messages`].
     Next {
         /// Id of the conversation.

@@ -33,6 +33,7 @@ pub enum Icon {
     EyeOff,
     File,
     FileText,
+    Filter,
     Flag,
     Forward,
     Globe,
@@ -144,6 +145,7 @@ impl Icon {
             Self::Pin => "M8 4h8M9.5 4v6L6.5 15h11l-3-5V4M12 15v6",
             Self::Plus => "M12 5v14M5 12h14",
             Self::Search => "M10.5 4a6.5 6.5 0 100 13 6.5 6.5 0 000-13zM15.5 15.5L20 20",
+            Self::Filter => "M4.5 7h15M7.5 12h9M10.5 17h3",
             Self::Send => "M12 19V5.5M6 11.5l6-6 6 6",
             Self::Settings => {
                 "M4 7.5h8M17 7.5h3M4 16.5h3M12 16.5h8M14.5 5a2.5 2.5 0 100 5 2.5 2.5 0 000-5z\

@@ -41,6 +41,7 @@ pub mod qr;
 pub mod roll_call;
 pub mod secret;
 pub mod store;
+pub mod terminal;
 mod writes;
 
 pub use markup::{format, sanitize};

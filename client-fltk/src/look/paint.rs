@@ -1,7 +1,7 @@
 //! Draws shapes and text on FLTK's current surface.
 
 use client_core::app::describe::Avatar;
-use client_core::app::strings::{initial, name_and_tag};
+use client_core::app::strings::name_and_tag;
 use client_core::format::{SpanKind, Style};
 use client_core::icon::Icon;
 use client_core::layout::{fitted, fitted_name, lay_out};
@@ -318,22 +318,27 @@ pub(crate) fn paragraph(shown: &str, rect: Rect, face: Face, rgb: Rgb) {
 pub(crate) fn picture(picture: &Avatar, (x, y): (i32, i32), ground: Option<Rgb>, palette: &Palette) {
     let has_picture = picture.picture().is_some_and(|id| avatars::draw(id, (x, y), sizes::AVATAR));
     match picture {
-        Avatar::Person { username, name, is_gone, is_online, .. } => {
+        Avatar::Person { username, is_gone, is_online, .. } => {
             if !has_picture {
                 circle(x, y, sizes::AVATAR, if *is_gone { palette.avatar_gone } else { palette.avatar(username) });
-                centered(&initial(name), Rect::new(x, y, sizes::AVATAR, sizes::AVATAR), BOLD, palette.on_fill);
+                centered(&picture.letters(), Rect::new(x, y, sizes::AVATAR, sizes::AVATAR), BOLD, palette.on_fill);
             }
             if let Some(ground) = ground.filter(|_| *is_online) {
                 circle(x + 26, y + 26, 12, ground);
                 inner_circle(x + 26, y + 26, 12, 2, palette.good_text);
             }
         }
-        Avatar::Room { .. } if has_picture => {}
         Avatar::Room { name, is_public, is_inactive, .. } => {
-            let rect = Rect::new(x, y, sizes::AVATAR, sizes::AVATAR);
-            let rgb = if *is_inactive { palette.avatar_gone } else { palette.avatar(name) };
-            rounded(rect, 10, rgb);
-            icon(if *is_public { Icon::Hash } else { Icon::Lock }, rect, 20, palette.on_fill);
+            if !has_picture {
+                let rect = Rect::new(x, y, sizes::AVATAR, sizes::AVATAR);
+                rounded(rect, 10, if *is_inactive { palette.avatar_gone } else { palette.avatar(name) });
+                centered(&picture.letters(), rect, BOLD, palette.on_fill);
+            }
+            if !is_public {
+                let badge = Rect::new(x + 24, y + 24, 16, 16);
+                circle(badge.x, badge.y, badge.w, ground.unwrap_or(palette.surface));
+                icon(Icon::Lock, badge, 12, palette.text_dim);
+            }
         }
     }
 }
@@ -346,16 +351,11 @@ pub(crate) fn portrait(avatar: &Avatar, (x, y): (i32, i32), side: i32, palette: 
     }
     let rect = Rect::new(x, y, side, side);
     match avatar {
-        Avatar::Person { username, name, .. } => {
-            let face = Face { bold: true, size: (side * 5 / 12).max(INITIAL_SIZE_MIN) };
-            circle(x, y, side, palette.avatar(username));
-            centered(&initial(name), rect, face, palette.on_fill);
-        }
-        Avatar::Room { name, is_public, .. } => {
-            rounded(rect, side * 3 / 10, palette.avatar(name));
-            icon(if *is_public { Icon::Hash } else { Icon::Lock }, rect, side * 5 / 9, palette.on_fill);
-        }
+        Avatar::Person { username, .. } => circle(x, y, side, palette.avatar(username)),
+        Avatar::Room { name, .. } => rounded(rect, side * 3 / 10, palette.avatar(name)),
     }
+    let face = Face { bold: true, size: (side * 5 / 12).max(INITIAL_SIZE_MIN) };
+    centered(&avatar.letters(), rect, face, palette.on_fill);
 }
 
 /// Draws a count on a badge that ends at `right`, in these colours. Returns the left edge of the badge.

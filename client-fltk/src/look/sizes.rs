@@ -34,6 +34,8 @@ pub(crate) const SIDEBAR: i32 = 300;
 pub(crate) const WIDE: i32 = 680;
 /// Width of the panel beside a room.
 pub(crate) const PANEL: i32 = 340;
+/// Width of a thread beside its conversation.
+pub(crate) const THREAD: i32 = 400;
 /// Width from which on a window shows the panel beside the room, and not in its place.
 pub(crate) const WIDE_WITH_PANEL: i32 = 1_040;
 /// Width of a form on a page of its own.

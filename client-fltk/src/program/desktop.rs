@@ -12,6 +12,7 @@ use client_core::model::LinkState;
 use client_native::net::driver::StartError;
 
 use super::Program;
+use crate::argument::LinkArgument;
 use crate::signal::{self, Signal};
 use crate::sound::{Player, Sound};
 use crate::strings;
@@ -28,8 +29,10 @@ impl Program {
     pub(super) fn handle_signal(&mut self, signal: Signal) {
         match signal {
             Signal::Raise(link) => {
-                if let Some(link) = link {
-                    self.open_link(link);
+                match link {
+                    Some(LinkArgument::Cluster(link)) => self.open_link(link),
+                    Some(LinkArgument::Place(url)) => self.open_place(&url),
+                    None => {}
                 }
                 self.shell.raise();
             }
@@ -40,6 +43,7 @@ impl Program {
                 }
                 self.shell.raise();
             }
+            Signal::SpellerLoaded => self.handle(Msg::Tick),
             Signal::Alarm => self.shell.raise_for_alarm(),
             Signal::NotSaved(error) => self.handle(Action::Notice(strings::file_not_saved(&error))),
             Signal::OpenFile(path) => _ = platform::open_url(path.as_os_str()),
@@ -74,6 +78,14 @@ impl Program {
             self.reopen();
         } else if let Some(code) = link.code {
             self.handle(Msg::Code(code));
+        }
+    }
+
+    fn open_place(&mut self, url: &str) {
+        let place = self.app.borrow().linked_place(url);
+        match place {
+            Some(place) => self.handle(Destination::Link(place)),
+            None => self.handle(Action::Notice(strings::PLACE_OF_OTHER_SITE.to_string())),
         }
     }
 

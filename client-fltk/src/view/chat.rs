@@ -10,7 +10,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use accesskit::Role;
-use client_core::app::chat::{Input, OpenChat};
+use client_core::app::chat::{Input, OpenChat, Pane};
 use client_core::app::{Action, App, EmojiTarget, FileAction, Msg, Question, composer};
 use client_core::icon::Icon;
 use fltk::enums::{Event, FrameType};
@@ -85,7 +85,7 @@ impl Chat {
         let group = super::begin_group(FrameType::NoBox);
         let header = Header::new(ui);
         let welcome = WelcomeCard::new(ui);
-        let timeline = Timeline::new(ui, frames);
+        let timeline = Timeline::new(ui, Pane::Top, frames);
         let to_new = Button::new(ui, Style::Floating, &format!("↑ {}", strings::TO_FIRST_NEW), || Input::FirstNew);
         let to_newest = Button::new(ui, Style::Floating, "", || Input::Newest);
         let to_mention =

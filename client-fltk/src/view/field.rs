@@ -7,6 +7,7 @@ mod buffer;
 mod formatting;
 mod input;
 mod lines;
+mod spelling;
 
 use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
@@ -15,7 +16,7 @@ use accesskit::{Action, Invalid, Node, NodeId, Role};
 use client_core::app::composer::{self, FIELD_BYTES_MAX};
 use client_core::app::{App, Msg};
 use client_core::icon::Icon;
-use client_core::sanitize;
+use client_core::{sanitize, terminal};
 use fltk::draw;
 use fltk::enums::Event;
 use fltk::prelude::*;
@@ -203,7 +204,7 @@ impl Field {
 
     /// Replaces the selection, as if the user had typed a text.
     pub(super) fn insert(&self, text: &str) {
-        let text = text.replace("\r\n", "\n");
+        let text = if text.contains(terminal::ESCAPE) { terminal::stripped(text) } else { text.replace("\r\n", "\n") };
         let text = sanitize::plain(&text);
         let state = self.state.borrow();
         let kept = state.buffer.text.len() - state.buffer.selection().len();
@@ -307,6 +308,10 @@ impl Field {
         let selection = if self.has_focus() || self.ui.has_menu() { state.buffer.selection() } else { 0..0 };
         draw::push_clip(area.x - 2, area.y, area.w + 4, area.h);
         state.lines.draw(state.top, Rect { x: area.x - state.shift, ..area }, selection, palette);
+        // The word at the caret may be unfinished.
+        for word in self.mistakes().into_iter().filter(|word| word.end != state.buffer.caret || !self.has_focus()) {
+            state.lines.underline(state.top, area, word, palette.danger);
+        }
         if self.has_focus() {
             let (line, x) = state.lines.locate(state.buffer.caret);
             let x = area.x + (x - state.shift).clamp(0, area.w);

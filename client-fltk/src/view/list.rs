@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
 use client_core::app::describe::{Avatar, conversations};
-use client_core::app::sidebar::{Input, Listed};
+use client_core::app::sidebar::{Input, Listed, SectionHead};
 use client_core::app::{App, Menu, Tab};
 use client_core::icon::Icon;
 use fltk::app;
@@ -19,7 +19,7 @@ use super::accessibility::{node_at, node_of};
 use super::keys::{self, InList};
 use super::pop_up::Choice;
 use super::ui::{Accessible, NodeIds};
-use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
+use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::{Palette, sizes};
 use crate::strings;
 
@@ -48,7 +48,7 @@ struct ListState {
 
 fn height(listed: Listed<'_>) -> i32 {
     match listed {
-        Listed::Heading(_) => HEADING,
+        Listed::Heading(_) | Listed::Section(_) => HEADING,
         Listed::More(_) | Listed::Messages(_) => 44,
         _ => sizes::ROW,
     }
@@ -157,6 +157,7 @@ fn number(listed: Listed<'_>) -> Option<u64> {
         Listed::Room(room) => Some(room.conversation << 2),
         Listed::More(_) => Some(2),
         Listed::Messages(_) => Some(3),
+        Listed::Section(head) => Some((head.section as u64) << 2 | 2),
         Listed::Heading(_) => None,
     }
 }
@@ -178,6 +179,9 @@ impl Accessible for AccessibleList {
                 let mut node =
                     node_at(Role::ListBoxOption, &app.sidebar().accessible_label(line), (window.x, y, window.w, h));
                 node.set_selected(matches!(line, Listed::Conversation(id) if id == state.open));
+                if let Listed::Section(head) = line {
+                    node.set_expanded(!head.is_folded);
+                }
                 node.set_position_in_set(at);
                 node.set_size_of_set(listed.len());
                 node.add_action(Action::Click);
@@ -238,7 +242,10 @@ fn handle(state: &Rc<RefCell<ListState>>, widget: &mut Widget, event: Event, ui:
         }
         Event::Focus => {
             if state.cursor.is_none() {
-                state.cursor = listed.iter().position(|&line| line.chosen().is_some());
+                // Down and Enter in the search field open the first conversation, and do not fold its section.
+                let leads_somewhere =
+                    |line: &Listed<'_>| line.chosen().is_some() && !matches!(line, Listed::Section(_));
+                state.cursor = listed.iter().position(leads_somewhere).or((!listed.is_empty()).then_some(0));
             }
         }
         Event::Unfocus => state.cursor = None,
@@ -314,6 +321,7 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
                 let rect = Rect::new(rect.x + sizes::PAD, rect.y + 8, rect.w - 2 * sizes::PAD, 20);
                 paint::label(words, rect, SMALL, palette.text_dim);
             }
+            Listed::Section(head) => section_head(head, rect, palette),
             Listed::More(more) => {
                 paint::centered(&strings::show_more(more), rect, PLAIN, palette.accent);
             }
@@ -342,6 +350,19 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
         }
     }
     draw::pop_clip();
+}
+
+fn section_head(head: SectionHead, rect: Rect, palette: &Palette) {
+    const ARROW: i32 = 16;
+    let inner = Rect { x: rect.x + sizes::PAD, w: rect.w - 2 * sizes::PAD, ..rect };
+    let arrow = if head.is_folded { Icon::Forward } else { Icon::Down };
+    paint::icon(arrow, Rect { w: ARROW, ..inner }, ARROW, palette.text_dim);
+    paint::line(head.title(), inner.moved(ARROW + 6, 0), SMALL_BOLD, palette.text_dim);
+    if head.is_folded {
+        let count = head.count.to_string();
+        let w = SMALL.width(&count).ceil() as i32 + 2;
+        paint::line(&count, Rect { x: inner.x + inner.w - w, w, ..inner }, SMALL, palette.text_dim);
+    }
 }
 
 /// Draws a person or a room that a search has found.

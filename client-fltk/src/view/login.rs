@@ -1,9 +1,12 @@
 //! Page for logging in and signing up.
 
+use std::cell::Cell;
+use std::rc::Rc;
+
 use accesskit::Role;
 use client_core::app::login::{Input, LoginField};
 use client_core::app::{App, Msg};
-use fltk::enums::FrameType;
+use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
 use fltk::prelude::*;
 use fltk::widget::Widget;
@@ -12,7 +15,7 @@ use wire::v2::request::Method;
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
-use super::{Ui, canvas, language, shared_widths, show};
+use super::{Ui, canvas, language, shared_widths, show, wheel};
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL};
 use crate::look::sizes;
 use crate::strings;
@@ -35,6 +38,8 @@ const UNDER_MIN: i32 = 0;
 const FOOT: i32 = 144;
 /// Height for the button of another method.
 const METHOD: i32 = FIELD + 8;
+/// Pixels that one turn of the wheel scrolls.
+const WHEEL: i32 = 52;
 /// Pixels of one module of a QR code.
 const QR_SCALE: i32 = 4;
 
@@ -57,6 +62,10 @@ pub(super) struct LoginPage {
     mode: (bool, &'static str, Method),
     /// True if the form got focus before the server had said which form it is.
     is_focused_early: bool,
+    /// Pixels by which the form is scrolled up, in a window that is too low for it.
+    offset: Rc<Cell<i32>>,
+    /// The widget that was last scrolled into view because it has the focus.
+    revealed: Option<Widget>,
 }
 
 /// Positions of the form's parts, which depend on how many lines an error takes.
@@ -74,6 +83,11 @@ struct Form {
 }
 
 impl Form {
+    /// Pixels of the form that are below the page unless it is scrolled.
+    fn overflow(app: &App, page: Rect) -> i32 {
+        (Self::of(app, page).last + FOOT + sizes::GAP - (page.y + page.h)).max(0)
+    }
+
     fn of(app: &App, page: Rect) -> Self {
         let view = app.login_view();
         let w = sizes::FORM.min(page.w - 2 * sizes::PAD);
@@ -151,8 +165,18 @@ fn switch_places(app: &App, line: Rect) -> (Rect, Rect) {
 
 impl LoginPage {
     pub(super) fn new(ui: &Ui) -> Self {
-        let group = super::begin_group(FrameType::NoBox);
-        let page = canvas(ui, draw);
+        let mut group = super::begin_group(FrameType::NoBox);
+        group.set_clip_children(true);
+        let offset = Rc::new(Cell::new(0));
+        let drawn = Rc::clone(&offset);
+        let page = canvas(ui, move |page, ui| draw(page, drawn.get(), ui));
+        let (scrolled, posted) = (Rc::clone(&offset), ui.clone());
+        group.handle(move |_, event| {
+            let Some(turns) = wheel().filter(|_| event == Event::MouseWheel) else { return false };
+            scrolled.update(|offset| offset + turns * WHEEL);
+            posted.post(Msg::Tick);
+            true
+        });
         AccessibleText::add(ui, &page, Role::Heading, false, |app| {
             Some(format!("{}. {}", app.cx().organisation(), app.login_view().head))
         });
@@ -206,13 +230,28 @@ impl LoginPage {
             methods,
             mode: Default::default(),
             is_focused_early: false,
+            offset,
+            revealed: None,
         }
     }
 
+    /// Scrolls to a widget that has just got the focus, and keeps the offset within the form.
+    fn scroll(&mut self, app: &App, page: Rect) {
+        let focused = fltk::app::focus().filter(|it| it.inside(&self.group)).map(|it| it.as_base_widget());
+        let mut offset = self.offset.get();
+        if let Some(rect) = focused.as_ref().filter(|_| focused != self.revealed).map(Rect::of) {
+            offset += (rect.y + rect.h + sizes::GAP - page.y - page.h).max(0) + (rect.y - LABEL - page.y).min(0);
+        }
+        self.revealed = focused;
+        self.offset.set(offset.clamp(0, Form::overflow(app, page)));
+    }
+
     pub(super) fn place(&mut self, ui: &Ui, page: Rect) {
+        self.scroll(&ui.app(), page);
         self.group.widget_resize(page.x, page.y, page.w, page.h);
         self.page.resize(page.x, page.y, page.w, page.h);
-        let Form { x, w, title, username, nickname, password, send, last, .. } = Form::of(&ui.app(), page);
+        let Form { x, w, title, username, nickname, password, send, last, .. } =
+            Form::of(&ui.app(), page.moved(0, -self.offset.get()));
         self.username.place(x, username + LABEL, w, FIELD);
         self.nickname.place(x, nickname + LABEL, w, FIELD);
         self.password.place(x, password + LABEL, w, FIELD);
@@ -304,13 +343,19 @@ impl LoginPage {
     }
 }
 
-fn draw(page: &Widget, ui: &Ui) {
+fn draw(page: &Widget, offset: i32, ui: &Ui) {
     let app = ui.app();
     let palette = ui.palette();
     let rect = Rect::of(page);
     paint::fill(rect, palette.surface);
     let login = app.login();
-    let Form { x, w, title, username, nickname, password, last, .. } = Form::of(&app, rect);
+    let Form { x, w, title, username, nickname, password, last, .. } = Form::of(&app, rect.moved(0, -offset));
+    let overflow = Form::overflow(&app, rect);
+    if overflow > 0 {
+        let thumb = rect.h * rect.h / (rect.h + overflow);
+        let top = rect.y + (rect.h - thumb) * offset / overflow;
+        paint::rounded(Rect::new(rect.x + rect.w - 7, top + 2, 5, thumb - 4), 2, palette.line);
+    }
     let bold = Face { bold: true, size: sizes::TITLE };
     paint::line(app.cx().organisation(), Rect::new(x, title, w - sizes::ICON_BUTTON, 32), bold, palette.text);
     let view = app.login_view();

@@ -10,6 +10,7 @@
 mod accessibility;
 mod alarms;
 mod banner;
+mod beside;
 mod button;
 mod chat;
 mod composer;

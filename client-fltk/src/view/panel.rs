@@ -2,6 +2,7 @@
 
 mod guide;
 mod paint;
+mod places;
 mod rows;
 
 use std::cell::RefCell;
@@ -114,8 +115,20 @@ impl Panel {
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) {
-        let Some(Form { id, title, room, is_nested, hero, portrait, lead, fields, submits, status, rows }) =
-            ui.app().form()
+        let Some(Form {
+            id,
+            title,
+            room,
+            is_nested,
+            hero,
+            portrait,
+            lead,
+            fields,
+            submits,
+            status,
+            rows,
+            has_pinned_button,
+        }) = ui.app().form()
         else {
             return;
         };
@@ -137,7 +150,7 @@ impl Panel {
         let typed_in = self.focused_field().filter(|_| self.layout.borrow().page == id);
         let mut layout = Layout { page: id, title, title_rect, room, submits, ..Layout::default() };
 
-        let width = rows::column_width(&rows, w) - 2 * MARGIN;
+        let width = places::column_width(&rows, w) - 2 * MARGIN;
         let left = x + (w - width) / 2;
         let mut top = y + sizes::HEADER + 12;
         if let Some(hero) = hero.filter(|_| h >= guide::PANEL_HEIGHT_MIN) {
@@ -181,7 +194,7 @@ impl Panel {
         layout.status = layout.status.or_else(|| place_status(&mut top));
         top = top.max(reserved);
         self.top.resize(x, y, w, top - y);
-        self.rows.sync(id, rows, Rect::new(x, top, w, (y + h - top).max(0)));
+        self.rows.sync(id, rows, has_pinned_button, Rect::new(x, top, w, (y + h - top).max(0)));
         *self.layout.borrow_mut() = layout;
         // A page may add or remove fields while the user types, so that another widget shows the same field.
         if let Some(typed_in) = typed_in.filter(|&field| self.focused_field() != Some(field)) {

@@ -3,8 +3,9 @@
 mod shortcuts;
 
 use accesskit::Role;
+use client_core::app::chat::Pane;
 use client_core::app::emoji_picker::EmojiPicker;
-use client_core::app::{App, Cmd, Msg, Page, Tab, Theme, Top, composer};
+use client_core::app::{App, Cmd, EmojiTarget, Msg, Page, Tab, Theme, Top, composer};
 use fltk::app;
 use fltk::enums::{Event, FrameType};
 use fltk::prelude::*;
@@ -15,6 +16,7 @@ use self::shortcuts::{key_on_any_page, key_on_main_page};
 use super::accessibility::{Accessibility, AccessibleText};
 use super::alarms::{Alarms, CallBanner};
 use super::banner::Banner;
+use super::beside::Beside;
 use super::chat::Chat;
 use super::dialog::Dialog;
 use super::emoji::Picker;
@@ -54,6 +56,7 @@ pub(crate) struct Shell {
     login: LoginPage,
     sidebar: Sidebar,
     divider: Widget,
+    beside: Beside,
     chat: Chat,
     settings: Settings,
     blank: Widget,
@@ -93,6 +96,7 @@ impl Shell {
         let sidebar = Sidebar::new(ui);
         let panel_edge = divider(ui);
         let divider = divider(ui);
+        let beside = Beside::new(ui);
         let chat = Chat::new(ui, frames);
         let settings = Settings::new(ui);
         let blank = canvas(ui, |blank, ui| {
@@ -188,6 +192,7 @@ impl Shell {
             login,
             sidebar,
             divider,
+            beside,
             chat,
             settings,
             blank,
@@ -233,6 +238,7 @@ impl Shell {
                 if self.chat.group.visible() {
                     msgs = self.chat.sync(&self.ui);
                 }
+                msgs.extend(self.beside.sync(&self.ui));
                 if self.settings.group.visible() {
                     self.settings.sync(&self.ui);
                 }
@@ -288,7 +294,13 @@ impl Shell {
     /// Shows the emoji picker at its target, which must have been laid out.
     fn sync_emoji_picker(&mut self, area: Rect) {
         let target = self.ui.app().emoji_picker().map(EmojiPicker::target).filter(|_| self.chat.group.visible());
-        let anchor = target.and_then(|target| self.chat.place_of(target));
+        let is_outside_thread = |number| self.ui.app().chat().is_some_and(|open| !open.chat.is_in_thread(number));
+        let anchor = target.and_then(|target| match target {
+            EmojiTarget::Message(number) if self.beside.group.visible() && is_outside_thread(number) => {
+                Some(self.beside.timeline.place_of(number))
+            }
+            _ => self.chat.place_of(target),
+        });
         self.emoji.sync(&self.ui, anchor, area);
     }
 
@@ -363,15 +375,10 @@ impl Shell {
             Cmd::FocusSearch | Cmd::OfferSearch => self.focus(),
             Cmd::ClearPasswords => self.settings.clear_passwords(),
             Cmd::Attention(wanted) => platform::request_attention(&self.window, *wanted),
-            Cmd::ShowNew => {
-                if let Some(chat) = self.ui.app().chat() {
-                    self.chat.timeline.show_first_new(chat);
-                }
+            Cmd::ShowNew | Cmd::ShowNewest | Cmd::ShowMessage(_) | Cmd::Reveal(_) | Cmd::ShowAt(_) => {
+                self.chat.timeline.run(cmd, self.ui.app().chat());
             }
-            Cmd::ShowNewest => self.chat.timeline.show_newest(),
-            Cmd::ShowMessage(number) => self.chat.timeline.show_message(*number),
-            Cmd::Reveal(number) => self.chat.timeline.reveal(*number),
-            Cmd::ShowAt(position) => self.chat.timeline.show_at(*position),
+            Cmd::Beside(cmd) => self.beside.timeline.run(cmd, self.ui.app().chat_in(Pane::Beside)),
             Cmd::Insert(text) => self.chat.composer.insert(text),
             Cmd::Caret(at) => self.chat.composer.move_to(*at, false),
             Cmd::Ask(..)
@@ -497,6 +504,10 @@ impl Shell {
         show(&mut self.settings.group, settings);
         show(&mut self.blank, blank);
         let y = area.y + self.banner.sync(&self.ui.app(), area, is_main);
+        let has_thread_beside = chat && w >= sizes::WIDE_WITH_PANEL && self.ui.app().chat_in(Pane::Beside).is_some();
+        let left_of_thread =
+            Rect::new(sizes::SIDEBAR + 1, y, w - sizes::SIDEBAR - 1 - sizes::THREAD, area.y + area.h - y);
+        self.beside.place(&self.ui.app(), has_thread_beside.then_some(left_of_thread));
         match page {
             Page::Server | Page::Broken => self.server.place(&self.ui, 0, area.y, w, area.h),
             Page::Login => self.login.place(&self.ui, area),
@@ -507,7 +518,8 @@ impl Shell {
                 self.divider.resize(left, y, 1, h);
                 let x = if is_narrow { 0 } else { left + 1 };
                 let right = if is_beside { w - sizes::PANEL - 1 } else { w };
-                self.chat.place(x, y, right - x, h, is_narrow);
+                let chat_x = if has_thread_beside { w - sizes::THREAD } else { x };
+                self.chat.place(chat_x, y, right - chat_x, h, is_narrow);
                 let from = if is_beside { right + 1 } else { x };
                 self.panel_edge.resize(right, y, 1, h);
                 self.panel.group.widget_resize(from, y, w - from, h);

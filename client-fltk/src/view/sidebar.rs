@@ -37,6 +37,7 @@ pub(super) struct Sidebar {
     actions: [Button; 4],
     pub(super) search: Field,
     pub(super) list: List,
+    only_unread: Button,
     first_steps: [Button; 3],
     foot: Widget,
     /// Chats, People, Rooms, Admin and Settings.
@@ -86,6 +87,7 @@ impl Sidebar {
                 true
             });
         }
+        let only_unread = Button::new(ui, Style::Icon(Icon::Filter), strings::ONLY_UNREAD.tr(), || Input::ToggleUnread);
         let first_steps = [
             Button::new(ui, Style::Primary, strings::FIND_PEOPLE.tr(), || Destination::Tab(Tab::People)),
             Button::new(ui, Style::Plain, strings::BROWSE_ROOMS.tr(), panel(Screen::Directory)),
@@ -103,7 +105,7 @@ impl Sidebar {
             Button::new(ui, Style::Tab(Icon::Settings), strings::SETTINGS.tr(), || Destination::Tab(Tab::Settings)),
         ];
         super::end_group(&group);
-        Self { group, head, log_in, actions, search, list, first_steps, foot, tabs }
+        Self { group, head, log_in, actions, search, list, only_unread, first_steps, foot, tabs }
     }
 
     pub(super) fn place(&mut self, x: i32, y: i32, w: i32, h: i32, app: &App) {
@@ -115,7 +117,11 @@ impl Sidebar {
             button.place_in_header(x + w - 8 - at * sizes::ICON_BUTTON, y + 2);
             show(&mut **button, at <= action_count(app));
         }
-        self.search.place(x + 12, y + 64, w - 24, 38);
+        let has_filter = app.tab() != Tab::People;
+        self.search.place(x + 12, y + 64, w - 24 - if has_filter { sizes::ICON_BUTTON } else { 0 }, 38);
+        self.only_unread.resize(x + w - 8 - sizes::ICON_BUTTON, y + 65, sizes::ICON_BUTTON, sizes::ICON_BUTTON);
+        self.only_unread.set_chosen(app.sidebar().shows_only_unread());
+        show(&mut *self.only_unread, has_filter);
         let list = y + 112;
         self.list.place(x, list, w, if is_new_user { EMPTY } else { h - 112 - sizes::TABS });
         let offered = [true, true, app.cx().may_create_rooms()];

@@ -18,8 +18,8 @@ use std::cmp::Ordering;
 use std::ops::Range;
 use std::rc::Rc;
 
-use client_core::app::chat::{Input, OpenChat, RowContent, RowId};
-use client_core::app::{Msg, Position, strings};
+use client_core::app::chat::{Input, OpenChat, Pane, RowContent, RowId};
+use client_core::app::{Cmd, Msg, Position, strings};
 use client_core::mentions;
 use client_core::model::LinkState;
 use fltk::prelude::*;
@@ -66,6 +66,7 @@ pub(super) struct Timeline {
 
 #[derive(Default)]
 struct TimelineState {
+    pane: Pane,
     /// Id of the conversation, and the number of the original message while a thread is shown.
     shown: (u64, Option<u64>),
     anchor: Anchor,
@@ -139,8 +140,8 @@ impl TextSelection {
 }
 
 impl Timeline {
-    pub(super) fn new(ui: &Ui, frames: Frames) -> Self {
-        let state = Rc::new(RefCell::new(TimelineState { fits: true, frames, ..TimelineState::default() }));
+    pub(super) fn new(ui: &Ui, pane: Pane, frames: Frames) -> Self {
+        let state = Rc::new(RefCell::new(TimelineState { pane, fits: true, frames, ..TimelineState::default() }));
         let mut widget = Widget::new(0, 0, 0, 0, None);
         {
             let ui = ui.clone();
@@ -161,8 +162,20 @@ impl Timeline {
         self.widget.resize(x, y, w, h);
     }
 
+    /// Carries out a command that scrolls.
+    pub(super) fn run(&mut self, cmd: &Cmd, chat: Option<OpenChat<'_>>) {
+        match (cmd, chat) {
+            (Cmd::ShowNew, Some(chat)) => self.show_first_new(chat),
+            (Cmd::ShowNewest, _) => self.show_newest(),
+            (&Cmd::ShowMessage(number), _) => self.show_message(number),
+            (&Cmd::Reveal(number), _) => self.reveal(number),
+            (&Cmd::ShowAt(position), _) => self.show_at(position),
+            _ => {}
+        }
+    }
+
     /// Shows the conversation from its first new message on, or from the newest.
-    pub(super) fn show_first_new(&mut self, chat: OpenChat<'_>) {
+    fn show_first_new(&mut self, chat: OpenChat<'_>) {
         let mut state = self.state.borrow_mut();
         state.cursor = None;
         let is_missing = |number| chat.chat.needed_for(chat.cx.model, number).is_some();
@@ -180,7 +193,7 @@ impl Timeline {
     }
 
     /// Scrolls to a message, with some of what came before it.
-    pub(super) fn show_message(&mut self, number: u64) {
+    fn show_message(&mut self, number: u64) {
         self.show_at(Position { message: number, top_px: self.widget.h() / 3 });
     }
 
@@ -190,7 +203,7 @@ impl Timeline {
     }
 
     /// Scrolls to a message unless it is in view.
-    pub(super) fn reveal(&mut self, number: u64) {
+    fn reveal(&mut self, number: u64) {
         let is_it = |row: &Row| row.number() == Some(number) && row.top + row.h > 0 && row.top < self.widget.h();
         if !self.state.borrow().rows.iter().any(is_it) {
             self.show_message(number);
@@ -237,7 +250,7 @@ impl Timeline {
             .text_selection
             .take_if(|selection| [selection.from, selection.to].iter().any(|end| chat.shown(end.row_id).is_none()));
         // The backlog is gone once all of it is shown.
-        state.cursor.take_if(|row_id| *row_id == RowId::Backlog && chat.shown(*row_id).is_none());
+        state.cursor.take_if(|row_id| matches!(row_id, RowId::Backlog(_)) && chat.shown(*row_id).is_none());
         let frames = state.frames.clone();
         frames.measure("layout", || state.lay_out(chat, self.widget.w(), self.widget.h()));
         self.widget.redraw();
@@ -285,7 +298,7 @@ fn is_outside_thread(chat: OpenChat<'_>, row_id: RowId) -> bool {
     chat.chat.thread().is_some()
         && match row_id {
             RowId::Message(number) => chat.chat.at(chat.cx.model, number) != Some(row_id),
-            RowId::Gap { .. } | RowId::Backlog => true,
+            RowId::Gap { .. } | RowId::Backlog(_) => true,
             RowId::Outgoing(_) => false,
         }
 }
@@ -317,7 +330,7 @@ impl TimelineState {
                 RowId::Message(number) => chat.chat.at(chat.cx.model, number),
                 // The view stays at the lower end of the gap.
                 RowId::Gap { before, after } => chat.chat.at(chat.cx.model, before.saturating_sub(1).max(after)),
-                RowId::Backlog | RowId::Outgoing(_) => None,
+                RowId::Backlog(_) | RowId::Outgoing(_) => None,
             };
             self.anchor = near.map_or(Anchor::Newest, |row_id| Anchor::At(row_id, top));
         }
@@ -417,7 +430,7 @@ impl TimelineState {
         let mut wants = Vec::new();
         if let Anchor::Number(number, _) = self.anchor {
             let before = chat.chat.needed_for(chat.cx.model, number).filter(|_| chat.chat.can_fetch());
-            return before.map(|before| Input::Need { before }.into()).into_iter().collect();
+            return before.map(|before| chat.addressed(Input::Need { before }).into()).into_iter().collect();
         }
         let gap = self.rows.iter().find_map(|row| match row.id {
             RowId::Gap { after, before } => Some((after, before)),
@@ -429,11 +442,11 @@ impl TimelineState {
             // The fetched messages are next to those that the user looks at.
             let is_below = matches!(self.anchor, Anchor::At(RowId::Message(number), _) if number <= after);
             let before = if is_below { before.min(chat.chat.page_end(chat.cx.model, after + 1)) } else { before };
-            wants.push(Input::Need { before }.into());
+            wants.push(chat.addressed(Input::Need { before }).into());
         }
         let numbers = || self.rows.iter().filter_map(Row::number);
         if let (Some(first), Some(last)) = (numbers().min(), numbers().max()) {
-            wants.push(Msg::Viewing { first, last });
+            wants.push(Msg::Viewing { pane: chat.pane, first, last });
         }
         // A message is seen when its end is visible, or when it fills the window from the top on.
         let seen = self.rows.iter().filter(|row| row.top + row.h <= h || row.top <= 0 && row.top + row.h > 0);
@@ -442,7 +455,7 @@ impl TimelineState {
             && let Some(found) = chat.cx.model.conversations.get(&chat.id())
             && chat.chat.readable(found, chat.cx.model.me()).min(upto) > found.read(chat.cx.model.me())
         {
-            wants.push(Input::Seen(upto).into());
+            wants.push(chat.addressed(Input::Seen(upto)).into());
         }
         wants
     }

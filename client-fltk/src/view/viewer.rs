@@ -39,6 +39,7 @@ pub(super) struct Viewer {
     picture: Widget,
     /// The Close, Save and Copy buttons, which are placed from right to left.
     buttons: [Button; 3],
+    show_in_conversation: Button,
     /// The buttons that go to the previous and to the next picture.
     steps: [Button; 2],
     zoom: Rc<Cell<Zoom>>,
@@ -107,6 +108,10 @@ impl Viewer {
         });
         let save = Button::with_state(ui, Style::Plain, "", |app| app.gallery().viewed().map(Card::press));
         let buttons = [Button::new(ui, Style::Plain, strings::CLOSE_PICTURE.tr(), || Msg::Back), save, copy.clone()];
+        let show_in_conversation =
+            Button::with_state(ui, Style::Icon(Icon::Chat), strings::SHOW_IN_CONVERSATION.tr(), |app| {
+                app.gallery().show_in_conversation()
+            });
         super::end_group(&group);
         let ui = ui.clone();
         let zoomed = Rc::clone(&zoom);
@@ -126,7 +131,7 @@ impl Viewer {
             ui.post(Msg::Tick);
             ui.flush_after(event, true)
         });
-        Self { group, picture, buttons, steps, zoom, shown: None }
+        Self { group, picture, buttons, show_in_conversation, steps, zoom, shown: None }
     }
 
     /// Shows the viewer over an area of the window, or hides it if `card` is `None`.
@@ -141,6 +146,8 @@ impl Viewer {
         for (button, at) in self.buttons.iter_mut().zip(1..) {
             button.resize(w - 8 - at * (width + 8), y + 14, width, 32);
         }
+        self.show_in_conversation.place_in_header(w - 16 - 3 * (width + 8) - sizes::ICON_BUTTON, y);
+        show(&mut *self.show_in_conversation, app.gallery().show_in_conversation().is_some());
         for (button, (x, is_next)) in self.steps.iter_mut().zip([(sizes::PAD, false), (w - sizes::PAD - 40, true)]) {
             button.resize(x, y + h / 2, 40, 40);
             show(&mut **button, app.gallery().neighbour(is_next).is_some());
@@ -200,7 +207,8 @@ fn draw(widget: &Widget, ui: &Ui, zoom: &Cell<Zoom>) {
     let Some((picture, card)) = ui.app().gallery().viewed().and_then(|card| Some((card.picture?, card))) else {
         return;
     };
-    let line = Rect::new(20, rect.y + 10, rect.w - 3 * button_width(card.button, rect.w) - 60, 20);
+    let icon_button = ui.app().gallery().show_in_conversation().map_or(0, |_| sizes::ICON_BUTTON);
+    let line = Rect::new(20, rect.y + 10, rect.w - 3 * button_width(card.button, rect.w) - icon_button - 60, 20);
     paint::file_name(&card.name, line, BOLD, palette.text);
     paint::line(&card.detail, line.moved(0, line.h), SMALL, palette.text_dim);
     let caption = draw_caption(&card.description, rect, palette);

@@ -21,18 +21,31 @@ export function fetchCatalogueAtStart(tag) {
   return Promise.race([fetchCatalogue(tag), timeout]);
 }
 
+/** The user's list of languages. Without it, `Intl` would follow the language of the browser's own menus. */
+function region() {
+  const isWellFormed = (tag) => {
+    try {
+      return Intl.getCanonicalLocales(tag).length > 0;
+    } catch {
+      // Some systems report a POSIX name such as `en-US@posix`.
+      return false;
+    }
+  };
+  return wantedLanguages().filter(isWellFormed);
+}
+
 export function has12HourClock() {
-  return Boolean(new Intl.DateTimeFormat(undefined, { hour: "numeric" }).resolvedOptions().hour12);
+  return Boolean(new Intl.DateTimeFormat(region(), { hour: "numeric" }).resolvedOptions().hour12);
 }
 
 export function isMonthFirst() {
-  const parts = new Intl.DateTimeFormat(undefined, { month: "short", day: "numeric" }).formatToParts(0);
+  const parts = new Intl.DateTimeFormat(region(), { month: "short", day: "numeric" }).formatToParts(0);
   return parts.find(({ type }) => type === "month" || type === "day")?.type === "month";
 }
 
 /** The character that the user's region writes in a number, if any. `kind` is "decimal" or "group". */
 export function separator(kind) {
-  const parts = new Intl.NumberFormat(undefined, { numberingSystem: "latn" }).formatToParts(1_234_567.5);
+  const parts = new Intl.NumberFormat(region(), { numberingSystem: "latn" }).formatToParts(1_234_567.5);
   return parts.find(({ type }) => type === kind)?.value;
 }
 

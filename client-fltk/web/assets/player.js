@@ -2,7 +2,8 @@
 // and `src/browser/files.rs` calls these functions.
 //
 // The state is kept here and not in the elements, because a message's row is rebuilt whenever somebody reacts to it.
-// Only one file plays at a time, because each holds a transfer open.
+// Only one file plays at a time, because each holds a transfer open. While its row is not in the page, as after the
+// user has left the conversation, it goes on in the bar `.now-playing`, with the browser's own controls.
 
 import { sleep } from "./files.js";
 
@@ -41,6 +42,8 @@ let speed = SPEEDS[0];
 let animationFrame;
 
 const playersOf = (id) => [...document.querySelectorAll(`samira-player[data-id="${id}"]`)];
+/** The player that holds a media element, unless that is in the bar. */
+const playerOf = (media) => media.closest("samira-player");
 const clampShare = (share) => Math.min(1, Math.max(0, share || 0));
 
 /** Defines the element `samira-player`. */
@@ -78,17 +81,19 @@ export function play(serial, fileId, isVideo, url) {
   const id = String(fileId);
   const media = isVideo ? video : audio;
   const isRetry = current?.id === id;
+  const wasInBar = isRetry && !playerOf(media);
   const staysPaused = isRetry && media.paused && media.readyState > media.HAVE_NOTHING;
   const players = playersOf(id);
   const ordinal = isRetry ? current.ordinal : players.findIndex((player) => player.isInFocusedRow);
   stop();
-  if (players.length === 0) return Promise.resolve();
+  if (players.length === 0 && !wasInBar) return Promise.resolve();
 
   return new Promise((end, fail) => {
     current = { id, ordinal, media, serial, end, fail };
     media.src = url;
     if (!isVideo) setSpeed(speed);
     const player = place();
+    if (!player) moveToBar();
     if (!staysPaused && !isSilenced) resume();
     // After "Play" in the message's menu, the keyboard continues in the player.
     if (!isRetry && player.isInFocusedRow) player.focusControl(isVideo ? "video" : ".toggle");
@@ -123,12 +128,12 @@ function resume() {
   current.media.play().catch(paintCurrent);
 }
 
-function stop() {
+export function stop() {
   if (!current) return;
   const { id, media, end } = current;
-  const player = media.parentElement;
+  const player = playerOf(media);
   if (media.ended) startShares.delete(id);
-  else if (player && media.readyState > media.HAVE_NOTHING) startShares.set(id, player.share);
+  else if (media.readyState > media.HAVE_NOTHING) startShares.set(id, player?.share ?? clampShare(media.currentTime / media.duration));
   current = undefined;
   media.remove();
   media.removeAttribute("src");
@@ -142,13 +147,21 @@ function place() {
   const players = playersOf(current.id);
   const player = players[current.ordinal] ?? players.at(-1);
   if (player && current.media.parentElement !== player) player.append(current.media);
+  audio.controls = false;
   for (const each of players) each.paint();
   return player;
 }
 
-function seekToStart() {
+function moveToBar() {
+  audio.controls = true;
+  document.querySelector(".now-playing").prepend(current.media);
+}
+
+function seekToStart({ target: media }) {
   const share = startShares.get(current?.id);
-  if (share) current.media.parentElement.seek(share);
+  if (!share) return;
+  if (playerOf(media)) playerOf(media).seek(share);
+  else if (Number.isFinite(media.duration)) media.currentTime = share * media.duration;
 }
 
 function setSpeed(newSpeed) {
@@ -177,7 +190,7 @@ async function handleError({ target: media }) {
 /** Paints the player of the current file, and does so again in every frame while audio plays. */
 function paintCurrent() {
   cancelAnimationFrame(animationFrame);
-  current?.media.parentElement?.paint();
+  if (current) playerOf(current.media)?.paint();
   if (current?.media === audio && !audio.paused) animationFrame = requestAnimationFrame(paintCurrent);
 }
 
@@ -224,7 +237,7 @@ class Player extends ElementBase {
     // The old row is still there. Once it is gone, the list focuses the new row, so restore the focus later.
     const previous = current.media.parentElement;
     const focused = CONTROLS.find((selector) => previous?.querySelector(selector)?.matches(":focus"));
-    if (focused) queueMicrotask(() => current?.media.parentElement?.focusControl(focused));
+    if (focused) queueMicrotask(() => current && playerOf(current.media)?.focusControl(focused));
     place();
   }
 
@@ -232,7 +245,10 @@ class Player extends ElementBase {
     if (current?.id !== this.dataset.id) return;
     place();
     queueMicrotask(() => {
-      if (current && !current.media.isConnected) stop();
+      if (!current || current.media.isConnected) return;
+      // The recording in the composer has no download, and belongs to its conversation.
+      if (current.media.paused || current.serial === undefined) stop();
+      else moveToBar();
     });
   }
 

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use client_core::app::describe::Avatar;
-use client_core::app::panel::{self, FormField, Hero, Input, RowKind, Status};
+use client_core::app::panel::{self, FormField, Hero, Input, RowKind, Status, Tone};
 use client_core::app::{App, Screen};
 use wasm_bindgen::JsCast;
 
@@ -17,6 +17,9 @@ use crate::welcome;
 use crate::widgets::field::{self, Caption, Field, Kind};
 use crate::widgets::{self, Icon, Style, avatar, block, icon, icon_button, menu, paragraph, show_some, text};
 
+/// The rows at which the focus may begin. A filter is not what the user came for.
+const FIRST_ROWS: &str = ".panel .rows button:not(.filter)";
+
 /// A copy of [`panel::Form`] without the inputs that its rows post, so that it can be compared with the previous copy.
 #[derive(Default, PartialEq)]
 struct Form {
@@ -29,6 +32,7 @@ struct Form {
     fields: Vec<FormField>,
     status: Option<Status>,
     rows: Vec<Row>,
+    has_pinned_button: bool,
 }
 
 #[derive(Clone, PartialEq)]
@@ -45,7 +49,19 @@ struct Row {
 
 impl Form {
     fn of(app: &App) -> Self {
-        let Some(panel::Form { title, room, is_nested, hero, portrait, lead, fields, status, rows, .. }) = app.form()
+        let Some(panel::Form {
+            title,
+            room,
+            is_nested,
+            hero,
+            portrait,
+            lead,
+            fields,
+            status,
+            rows,
+            has_pinned_button,
+            ..
+        }) = app.form()
         else {
             return Self::default();
         };
@@ -68,6 +84,7 @@ impl Form {
             fields,
             status,
             rows: rows.into_iter().zip(keys).map(row).collect(),
+            has_pinned_button,
         }
     }
 
@@ -101,7 +118,7 @@ pub(crate) fn focus(ui: Ui) {
     // On a phone, focusing a field would open the keyboard over the rows. A search is the exception, because the user
     // starts by typing.
     let wants_rows = is_touch() && !is_search && !widgets::is_focus_on(".panel input");
-    if wants_rows || !widgets::focus(".panel input, .panel .rows button") {
+    if wants_rows || !widgets::focus(&format!(".panel input, {FIRST_ROWS}")) {
         widgets::focus(".panel h2");
     }
     // Select the previous search text, so that typing replaces it.
@@ -142,7 +159,11 @@ fn screen(ui: Ui, page: u64) -> AnyView {
         lead,
         field::form("stack", move || submit(ui, page), vec![fields, default_button]),
         field::result("panel-status".to_owned(), status),
-        block("rows", vec![rows]),
+        html::div()
+            .class("rows")
+            .attr("data-pins-button", move || shown.read().has_pinned_button)
+            .child(rows)
+            .into_any(),
     ];
     html::section()
         .class("panel")
@@ -157,7 +178,7 @@ fn screen(ui: Ui, page: u64) -> AnyView {
 fn submit(ui: Ui, page: u64) {
     let Some(form) = ui.with(App::form) else { return };
     if !form.submits {
-        widgets::focus(".panel .rows button");
+        widgets::focus(FIRST_ROWS);
         return;
     }
     let fields = || form.fields.iter().map(|shown| shown.field);
@@ -257,6 +278,18 @@ fn row(ui: Ui, Row { key, kind, symbol, label, detail, is_enabled }: Row) -> Any
             ("row hit", None, vec![avatar(&sender), lines])
         }
         RowKind::File(card) => ("row file", None, crate::conversation::files::listed(ui, &card)),
+        RowKind::Thumbnail(card) => ("cell", None, crate::conversation::files::in_grid(ui, &card)),
+        RowKind::Chip(is_on) => {
+            ("filter", Some(("checkbox", is_on)), symbol.map(icon).into_iter().chain([text("", &label)]).collect())
+        }
+        RowKind::Card { state, tone } => {
+            let class = match tone {
+                Tone::Good => "state good",
+                Tone::Warning => "state doubtful",
+                Tone::Bad => "state bad",
+            };
+            ("row boxed", None, vec![leading(), lines(text("name", &label)), text(class, state), chevron()])
+        }
         RowKind::Cancel => (Style::Plain.class(), None, vec![text("", &label)]),
         RowKind::Link { is_danger } => {
             (if is_danger { "row action danger" } else { "row action" }, None, vec![leading(), plain()])

@@ -185,6 +185,7 @@ impl Session {
             | Cmd::Caret(_)
             | Cmd::Insert(_)
             | Cmd::ShowAt(_)
+            | Cmd::Beside(_)
             | Cmd::Notify(_)
             | Cmd::Withdraw(_)
             | Cmd::NotifyAlarm(_)

@@ -2,9 +2,9 @@
 
 use client_core::app::describe::Avatar;
 use client_core::app::describe::conversations::list_menu;
-use client_core::app::sidebar::{Input, ListEntry, Listed, main_menu, start_menu};
+use client_core::app::sidebar::{Input, ListEntry, Listed, SectionHead, main_menu, start_menu};
 use client_core::app::{Action, App, Context, Destination, List, Menu, Screen, Tab};
-use client_core::model::{Delivery, LinkState};
+use client_core::model::{Delivery, LinkState, Section};
 
 use crate::gestures::{self, Gesture};
 use crate::leptos::prelude::*;
@@ -26,9 +26,9 @@ pub(crate) fn view(ui: Ui) -> AnyView {
     html::nav()
         .class("sidebar")
         .attr("aria-label", move || name.get())
-        .on(ev::keydown, |event| menu::step_focus(&event, "#search, .listed"))
+        .on(ev::keydown, |event| menu::step_focus(&event, "#search, .listed, .section"))
         .child(head(ui))
-        .child(field::form("", move || ui.post(Input::Submit), vec![search]))
+        .child(block("finder", vec![field::form("", move || ui.post(Input::Submit), vec![search]), unread_filter(ui)]))
         .child(block("list", vec![conversations(ui), found(ui), empty(ui)]))
         .into_any()
 }
@@ -76,11 +76,57 @@ fn head(ui: Ui) -> AnyView {
     )
 }
 
-fn conversations(ui: Ui) -> AnyView {
-    let ids = ui.memo(|app| {
-        let id = |listed| if let Listed::Conversation(id) = listed { Some(id) } else { None };
-        app.sidebar().listed().into_iter().filter_map(id).collect()
+/// The button that leaves only the unread conversations in the list.
+fn unread_filter(ui: Ui) -> AnyView {
+    let is_on = ui.memo(|app| app.sidebar().shows_only_unread());
+    let is_hidden = ui.memo(|app| app.tab() == Tab::People);
+    html::button()
+        .class("icon-button")
+        .attr("hidden", move || is_hidden.get())
+        .attr("aria-label", strings::ONLY_UNREAD.tr())
+        .attr("title", strings::ONLY_UNREAD.tr())
+        .attr("aria-pressed", move || widgets::aria(is_on.get()))
+        .on(ev::click, move |_| ui.post(Input::ToggleUnread))
+        .child(icon(Icon::Filter))
+        .into_any()
+}
+
+/// The key of a conversation or of the head of a section, which no other row has. A conversation's is its id.
+fn key_in_list(listed: Listed<'_>) -> Option<u64> {
+    match listed {
+        Listed::Conversation(id) => Some(id),
+        Listed::Section(head) => Some(section_key(head.section)),
+        _ => None,
+    }
+}
+
+fn section_key(section: Section) -> u64 {
+    key_of("section", section as u64)
+}
+
+/// The button above a section, which folds it.
+fn section_head(ui: Ui, section: Section) -> AnyView {
+    let head = ui.memo(move |app| {
+        app.sidebar().listed().into_iter().find_map(|listed| match listed {
+            Listed::Section(head) if head.section == section => Some(head),
+            _ => None,
+        })
     });
+    let is_folded = move || head.get().is_some_and(|head| head.is_folded);
+    let content = |head: SectionHead| {
+        let count = head.is_folded.then(|| text("count", head.count.to_string()));
+        Vec::from_iter([icon(Icon::Down), text("", head.title())].into_iter().chain(count)).into_any()
+    };
+    html::button()
+        .class("section")
+        .attr("aria-expanded", move || widgets::aria(!is_folded()))
+        .on(ev::click, move |_| ui.post(Input::Fold(section, !is_folded())))
+        .child(show_some(head, content))
+        .into_any()
+}
+
+fn conversations(ui: Ui) -> AnyView {
+    let ids = ui.memo(|app| app.sidebar().listed().into_iter().filter_map(key_in_list).collect());
     let open_menu = move |id, at| menu::open(ui, at, ui.with(|app| list_menu(&app.model, id)));
     gestures::attach(".listed[data-id]", move |target, gesture| {
         let id = widgets::closest(target, ".listed").and_then(|row| row.get_attribute("data-id")?.parse().ok());
@@ -89,6 +135,9 @@ fn conversations(ui: Ui) -> AnyView {
         }
     });
     widgets::keyed(ids, move |id| {
+        if let Some(section) = Section::ALL.into_iter().find(|&section| section_key(section) == id) {
+            return section_head(ui, section);
+        }
         let entry = ui.memo(move |app| app.sidebar().entry(id));
         let is_open = ui.memo(move |app| Place::of(app) == Place::Chats && app.conversation() == Some(id));
         html::button()
@@ -176,11 +225,11 @@ struct FoundRow {
 }
 
 impl FoundRow {
-    /// Converts an entry of the sidebar's list into a row. Returns `None` for a conversation, which is rendered
-    /// separately.
+    /// Converts an entry of the sidebar's list into a row. Returns `None` for conversations and their sections, which
+    /// are rendered separately.
     fn of(listed: Listed<'_>, app: &App) -> Option<Self> {
         let (key, content) = match listed {
-            Listed::Conversation(_) => return None,
+            Listed::Conversation(_) | Listed::Section(_) => return None,
             Listed::Heading(words) => (key_of(words, 0), Found::Heading(words)),
             Listed::Person(person) => {
                 let picture = Avatar::of_person(&app.model, person);

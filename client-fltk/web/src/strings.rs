@@ -16,6 +16,8 @@ pub(crate) const HIDE_PASSWORD: Text = text!("Hide password");
 // Banners, and the pages that are shown when the client cannot run.
 pub(crate) const NOTICES: Text = text!("Notices");
 pub(crate) const NEW_BUILD: Text = text!("A new version is ready.");
+pub(crate) const NOW_PLAYING: Text = text!("Now playing");
+pub(crate) const STOP_PLAYING: Text = text!("Stop playing");
 pub(crate) const RELOAD: Text = text!("Reload");
 pub(crate) const UNTRUSTED_CERTIFICATE: Text = text!(
     "This browser does not trust the servers' certificate. Samira cannot start \

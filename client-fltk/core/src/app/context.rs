@@ -33,6 +33,11 @@ impl<'a> Context<'a> {
         self.cache.policy.value()
     }
 
+    /// Whether new accounts join this room, which therefore has to stay public and open.
+    pub fn is_default_room(self, room: u64) -> bool {
+        self.policy().is_some_and(|policy| policy.value(Setting::DefaultRoom) == room)
+    }
+
     /// Name of the organisation, or else of the product.
     pub fn organisation(self) -> &'a str {
         self.organisation_name().unwrap_or(strings::PRODUCT_NAME)

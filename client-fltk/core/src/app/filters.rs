@@ -73,14 +73,25 @@ impl<'a> Word<'a> {
     }
 }
 
-/// Splits a text at the white space that is not in quotes.
+/// The words of a text.
 pub fn words(text: &str) -> impl Iterator<Item = Word<'_>> {
+    split(text).map(Word::parse)
+}
+
+/// The text without its filters of one kind.
+pub fn without(text: &str, is_of_kind: impl Fn(Filter<'_>) -> bool) -> String {
+    let is_kept = |word: &&str| !matches!(Word::parse(word), Word::Filter(filter) if is_of_kind(filter));
+    Vec::from_iter(split(text).filter(is_kept)).join(" ")
+}
+
+/// Splits a text at the white space that is not in quotes.
+fn split(text: &str) -> impl Iterator<Item = &str> {
     let mut is_quoted = false;
     let words = text.split(move |c: char| {
         is_quoted ^= QUOTES.contains(&c);
         c.is_whitespace() && !is_quoted
     });
-    words.filter(|word| !word.is_empty()).map(Word::parse)
+    words.filter(|word| !word.is_empty())
 }
 
 impl Filter<'_> {

@@ -78,19 +78,20 @@ const AFTER_HOUR: [&str; 7] = [":", ".", "uhr", "h", "点", "时", "時"];
 pub fn parse(text: &str) -> Option<u64> {
     // The key has ASCII in place of full-width digits and signs.
     let text = search_key(text).replace(char::is_whitespace, "");
-    let (time, first_hour) = PARTS_OF_DAY
+    let (time, part_of_day) = PARTS_OF_DAY
         .iter()
-        .find_map(|&(word, first_hour)| Some((text.strip_suffix(word).or(text.strip_prefix(word))?, Some(first_hour))))
+        .find_map(|part @ &(word, _)| Some((text.strip_suffix(word).or(text.strip_prefix(word))?, Some(*part))))
         .unwrap_or((&text, None));
 
     let digits = ["uhr", "h", "分"].iter().find_map(|unit| time.strip_suffix(unit)).unwrap_or(time);
     let separated = AFTER_HOUR.iter().find_map(|separator| digits.split_once(separator));
     let joined = || digits.split_at_checked(digits.len().checked_sub(2).filter(|&at| at > 0)?);
     let (hour, minute) = separated.or_else(joined).unwrap_or((digits, ""));
-    let hour = match (hour.parse::<u64>().ok()?, first_hour) {
+    let hour = match (hour.parse::<u64>().ok()?, part_of_day) {
         (hour @ ..=24, None) => hour % 24,
-        (hour @ ..=12, Some(first)) => (first..first + 12).find(|later| later % 12 == hour % 12)? % 24,
-        (hour @ ..=24, Some(first)) if (first..first + 12).contains(&hour) => hour % 24,
+        (hour @ ..=12, Some((_, first))) => (first..first + 12).find(|later| later % 12 == hour % 12)? % 24,
+        // People write `晚上22:00`, whereas `13pm` is a typing error.
+        (hour @ ..=24, Some((word, first))) if !word.is_ascii() && (first..first + 12).contains(&hour) => hour % 24,
         _ => return None,
     };
     let minute = match minute.len() {
@@ -148,6 +149,6 @@ mod tests {
         ] {
             assert_eq!(parse(text).map(clock).as_deref(), Some(time), "{text}");
         }
-        assert_eq!(["", "25", "7:60", "7:5", "13am", "-1", "要", "am"].map(parse), [None; 8]);
+        assert_eq!(["", "25", "7:60", "7:5", "13pm", "上午13点", "-1", "要", "am"].map(parse), [None; 9]);
     }
 }

@@ -222,11 +222,12 @@ pub fn delete_account_prompt(model: &Model, lost: &crate::command::Lost) -> Stri
     sentences.join(" ")
 }
 
-/// Name of a device in the settings, and the line below it.
+/// Name of a device in the settings, and the line below it. Two browsers of one kind differ only by their first login.
 pub fn device(device: &ListedDevice, now_ms: u64) -> (String, String) {
     let name = if device.device_name.is_empty() { text!("Unnamed device").tr() } else { &device.device_name };
     let name = if device.own { tr!("{name} (this device)", name) } else { name.to_owned() };
-    (name, tr!("last seen {time}", time = short(device.seen_ms, now_ms)))
+    let added = tr!(context: "device", "added {time}", time = day_and_time(device.created_ms));
+    (name, dotted([&*added, &tr!("last seen {time}", time = short(device.seen_ms, now_ms))]))
 }
 
 /// Formats a failure as a sentence.

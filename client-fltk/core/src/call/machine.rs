@@ -2,7 +2,7 @@
 
 use wire::limits::CALL_PARTICIPANTS_MAX;
 use wire::time::Millis;
-use wire::v2::call::{EndCause, OwnedRelay, OwnedSignal, SignalKind};
+use wire::v2::call::{CallOutcome, EndCause, OwnedRelay, OwnedSignal, SignalKind};
 
 use super::connection::{Connection, Participant, Remote};
 use super::direct::{self, Direct, DirectStage};
@@ -246,6 +246,7 @@ impl Calls {
         }
         self.out.media(MediaCommand::Stop);
 
+        let seconds = call.started_at().map(|at| u32::try_from(now.since(at) / 1000).unwrap_or(u32::MAX));
         let Call { local, kind } = call;
         let mut end = local.signal(SignalKind::End);
         end.cause = reason.cause().number();
@@ -258,8 +259,13 @@ impl Calls {
             }
             Kind::Direct(direct) => {
                 let has_callee_reacted = matches!(reason, EndReason::Remote(cause) if cause != EndCause::Busy);
-                if direct.remote.is_none() && !has_callee_reacted {
-                    self.out.push(Output::Missed { endpoint: local.endpoint });
+                let outcome = match seconds {
+                    Some(seconds) => Some(CallOutcome::Lasted(seconds)),
+                    None if reason == EndReason::Remote(EndCause::Declined) => Some(CallOutcome::Declined),
+                    None => (direct.remote.is_none() && !has_callee_reacted).then_some(CallOutcome::Missed),
+                };
+                if let Some(outcome) = outcome {
+                    self.out.push(Output::Outcome { endpoint: local.endpoint, outcome });
                 }
                 self.ringing.finish_with(end, now, &mut self.out);
             }

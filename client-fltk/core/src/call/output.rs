@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use wire::v2::call::{EndCause, OwnedSignal};
+use wire::v2::call::{CallOutcome, EndCause, OwnedSignal};
 
 use super::media::{CaptureError, ConnectionId, MediaCommand};
 
@@ -22,10 +22,13 @@ pub enum Output {
         /// The endpoint of the user in that call.
         endpoint: u64,
     },
-    /// Marks the message of the call from this endpoint as missed. It may come before that call's [`Output::Announce`].
-    Missed {
+    /// Records the end of the call from this endpoint in its message, if the user was the caller and so has posted one. It
+    /// may come before that call's [`Output::Announce`].
+    Outcome {
         /// The endpoint of the user in that call.
         endpoint: u64,
+        /// How it has ended.
+        outcome: CallOutcome,
     },
     /// The user's call has ended.
     Ended {

@@ -117,6 +117,11 @@ impl Fetcher {
         names(local).into_iter().chain(for_conversations).filter(|fetch| is_free(fetch.slot())).take(capacity).collect()
     }
 
+    /// Whether a node has answered the last request for the erasures of a room, and no further one is due.
+    pub(super) fn has_checked(&self, room: u64) -> bool {
+        self.paused.contains_key(&Slot::Erasures(room))
+    }
+
     pub(super) fn sent(&mut self, fetch: &Fetch) {
         self.in_flight.push(fetch.slot());
     }

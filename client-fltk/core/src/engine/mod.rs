@@ -120,6 +120,8 @@ pub struct Engine {
     sync: SyncState,
     outbox: Outbox,
     fetcher: Fetcher,
+    /// Requests for history that would show text which is about to be erased.
+    held_pages: Vec<(Ticket, Command)>,
     lookup: Lookups,
     /// Whether the node said goodbye because it is shutting down. The end of the connection then does not count as a
     /// failure of its address.
@@ -176,6 +178,7 @@ impl Engine {
             sync: SyncState::default(),
             outbox,
             fetcher: Fetcher::default(),
+            held_pages: Vec::new(),
             lookup: Lookups::default(),
         };
         if options.in_browser {
@@ -332,6 +335,7 @@ impl Engine {
     /// # Errors
     /// Returns the error of [`Storage::read_page`].
     pub async fn read_pages<S: Storage>(&mut self, store: &S) -> Result<(), S::Error> {
+        self.release_pages();
         for (ticket, command) in self.local.read_pages(store).await? {
             self.requests.add(&mut self.local, ticket, command);
         }

@@ -19,8 +19,9 @@
 //! Sequence numbers must have no gaps. If a write is refused without consuming its number, the outbox sends a *blank*
 //! in its place: a no-op request with the same number.
 //!
-//! The writes of alarms overtake all others; see [`urgent`].
+//! The writes of alarms overtake all others; see [`urgent`]. A comment waits for its forward; see [`forwards`].
 
+mod forwards;
 mod urgent;
 
 use std::borrow::Cow;
@@ -244,18 +245,11 @@ impl Outbox {
     }
 
     /// Validates a write and adds it to the outbox. An invalid write is answered with a failure immediately.
-    pub(super) fn queue(&mut self, local: &mut Local, ticket: Ticket, mut write: Write) {
-        if let Write::Send { text, .. } = &mut write
-            && let Cow::Owned(stored) = text::with_line_feeds(text)
-        {
-            // The server stores texts with line feeds only. Normalise them here too, so that the stored copy equals the
-            // text that was sent.
-            *text = Text(stored);
-        }
-        if let Err(failure) = self.check(local, &write) {
-            return local.answer(ticket, Err(failure));
-        }
-        let write = addressed(&local.model, write);
+    pub(super) fn queue(&mut self, local: &mut Local, ticket: Ticket, write: Write) {
+        let write = match self.accept(local, write) {
+            Ok(write) => write,
+            Err(failure) => return local.answer(ticket, Err(failure)),
+        };
         let key = self.next_key;
         self.next_key += 1;
         let created_ms = local.time.unix_ms;
@@ -282,6 +276,31 @@ impl Outbox {
         }
     }
 
+    /// Puts `write` in the place of the queued message with the outbox key `key`.
+    pub(super) fn replace(&mut self, local: &mut Local, ticket: Ticket, key: u64, write: Write) {
+        let is_queued_message = |old: &&Outgoing| old.state == WriteState::Queued && old.write.is_send();
+        let outcome = match local.model.outbox.get(&key).filter(is_queued_message) {
+            Some(_) if !write.is_send() => Err(Failure::NotNow("this is not a message".to_owned())),
+            Some(old) => self.accept(local, write).map(|write| Outgoing { write, ..old.clone() }),
+            None => Err(Failure::TooLate),
+        };
+        let outcome = outcome.map(|replaced| local.change(Delta::Queued(replaced)));
+        local.answer(ticket, outcome.map(|()| Answer::Done));
+    }
+
+    /// Validates a write, and returns it as the outbox holds it.
+    fn accept(&self, local: &Local, mut write: Write) -> Result<Write, Failure> {
+        if let Write::Send { text, .. } = &mut write
+            && let Cow::Owned(stored) = text::with_line_feeds(text)
+        {
+            // The server stores texts with line feeds only. Normalise them here too, so that the stored copy equals the
+            // text that was sent.
+            *text = Text(stored);
+        }
+        self.check(local, &write)?;
+        Ok(addressed(&local.model, write))
+    }
+
     fn check(&self, local: &Local, write: &Write) -> Result<(), Failure> {
         let not_now = |text: &str| Err(Failure::NotNow(text.to_owned()));
         // Check for an account and not for a device id: a login without a majority gets no device id, but the user may
@@ -296,6 +315,8 @@ impl Outbox {
         }
         match write {
             Write::Send { to: Target::Conversation(id), .. } if is_orphaned(*id) => not_now(GONE),
+            // The cluster has the text of a forward.
+            Write::Send { references, .. } if references.forwarded => Ok(()),
             Write::Send { references, .. } if references.files.len() > ATTACHMENTS_MAX => {
                 not_now(&format!("a message can have at most {ATTACHMENTS_MAX} files"))
             }
@@ -393,6 +414,10 @@ impl Outbox {
                 self.refuse_queued(local, key, Refusal { code: Code::NoSuchUser, text: text.to_owned() });
                 continue;
             }
+            if let Some(refusal) = forwards::refusal_of_comment(&local.model, key) {
+                self.refuse_queued(local, key, refusal);
+                continue;
+            }
             let Some(seq) = self.writes.assign() else { break };
             self.queued.remove(&key);
             if let Some(outgoing) = local.model.outbox.get(&key) {
@@ -414,18 +439,18 @@ impl Outbox {
         }
         let holds_messages =
             self.disk_full.as_ref().is_some_and(|full| full.retry_at.is_some() || self.awaits_a_message(model));
-        let mut uploading_to = Vec::new();
+        let mut held_up = Vec::new();
         for &key in &self.queued {
             if holds_messages && is_message(model, key) {
                 continue;
             }
             let Some(outgoing) = model.outbox.get(&key) else { return Some(key) };
-            if !self.uploader.is_ready(outgoing) {
-                uploading_to.extend(Recipient::of(model, &outgoing.write));
+            if !self.uploader.is_ready(outgoing) || forwards::awaits_copies(model, outgoing) {
+                held_up.extend(Recipient::of(model, &outgoing.write));
                 continue;
             }
-            let is_held_up = !uploading_to.is_empty()
-                && Recipient::of(model, &outgoing.write).is_some_and(|recipient| uploading_to.contains(&recipient));
+            let is_held_up = !held_up.is_empty()
+                && Recipient::of(model, &outgoing.write).is_some_and(|recipient| held_up.contains(&recipient));
             if !is_held_up {
                 return Some(key);
             }
@@ -683,6 +708,9 @@ impl Outbox {
     /// none, as in [`Outgoing::seq`].
     fn refused(&mut self, local: &mut Local, key: u64, seq: u64, refusal: Refusal) {
         let is_send = local.model.outbox.get(&key).is_some_and(|outgoing| outgoing.write.is_send());
+        if refusal.code == Code::NoSuchMessage {
+            forwards::erase_copy(local, key);
+        }
         local.change(Delta::WriteState { key, seq, state: WriteState::Refused(refusal.clone()) });
         if !is_send && seq == 0 {
             local.change(Delta::Dropped { key });

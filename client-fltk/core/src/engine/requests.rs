@@ -37,6 +37,7 @@ impl Engine {
             Command::Send { to, text } => return self.outbox.queue(&mut self.local, ticket, Write::send(to, text)),
             Command::Write(write) => return self.outbox.queue(&mut self.local, ticket, write),
             Command::Resend { key, write } => return self.outbox.resend(&mut self.local, ticket, key, write),
+            Command::Replace { key, write } => return self.outbox.replace(&mut self.local, ticket, key, write),
             Command::Discard { key } => return self.outbox.discard(&mut self.local, ticket, key),
             Command::Detach { key, content } => return self.outbox.detach(&mut self.local, ticket, key, content),
             Command::RemoveRoom { conversation } => {
@@ -98,6 +99,7 @@ impl Engine {
                 self.local.set_local_record(crate::model::alarm::end_dismissal(room, number))
             }
             Command::SetSetupFlag(flag, is_set) => self.local.set_local_record(flag.record(is_set)),
+            Command::Fold(section, is_folded) => self.local.set_local_record(section.record(is_folded)),
             Command::ConnectNow => self.catch_up(),
             command => return self.requests.add(&mut self.local, ticket, command),
         }
@@ -115,6 +117,9 @@ impl Engine {
 
     /// Answers a request for a page of history from the store if possible, and otherwise queues it for a node.
     fn history(&mut self, ticket: Ticket, conversation: u64, mut before: u64, limit: u64) {
+        if self.awaits_erasures(conversation) {
+            return self.held_pages.push((ticket, Command::History { conversation, before, limit }));
+        }
         let model = &self.local.model;
         let room = model.conversations.get(&conversation).filter(|found| found.room.is_some());
         let is_local = is_orphaned(conversation) || room.is_some_and(|room| room.is_left());
@@ -129,6 +134,20 @@ impl Engine {
             self.local.answer_page(ticket, conversation, before, limit, is_local);
         } else {
             self.requests.add(&mut self.local, ticket, Command::History { conversation, before, limit });
+        }
+    }
+
+    /// Whether this is the copy of a room that the user has left, and a node is about to say what to erase from it.
+    fn awaits_erasures(&self, conversation: u64) -> bool {
+        let model = &self.local.model;
+        let may_be_asked = self.wire.is_ready() && model.link.has_majority() && !self.fetcher.has_checked(conversation);
+        may_be_asked && model.conversations.get(&conversation).is_some_and(|found| found.erased_upto().is_some())
+    }
+
+    /// Reads the pages that no longer [wait for erasures](Self::awaits_erasures).
+    pub(super) fn release_pages(&mut self) {
+        for (ticket, command) in std::mem::take(&mut self.held_pages) {
+            self.command(ticket, command, self.local.time);
         }
     }
 

@@ -77,6 +77,7 @@ fn passes_filters(search: &MessageSearch, message: &Message, me: u64) -> bool {
         && is_below(message.time_ms, search.until_ms)
         && is_unset_or(search.sender, message.sender)
         && is_unset_or(search.reply_to, details.references.reply_to)
+        && is_unset_or(search.thread, details.first_of_thread().unwrap_or(0))
         && (!search.pinned || details.pinned)
         && (!search.has_file || !message.files().is_empty())
         && (!search.mentioned || (message.sender != me && is_mentioned(&details.references.mentions, me)))

@@ -119,12 +119,14 @@ impl Engine {
                 token: session.token,
                 former_device,
                 logout_reason,
+                known_reset_ms: session.reset_ms,
                 ..before
             });
         }
-        // Tell the user about a password reset only at a login with an existing password. A user who has just used the
-        // reset link knows about it, and a `resume` would repeat the warning at every start.
-        let reset_ms = self.login.is_plain().then_some(session.reset_ms);
+        // A reset is news only to a device that it has logged out. Whoever has used the link knows of it, and to a new device
+        // the password from the link is simply the account's password.
+        let is_news = me == session.user && !same_device && session.reset_ms != before.known_reset_ms;
+        let reset_ms = self.login.is_plain().then_some(if is_news { session.reset_ms } else { 0 });
         // This device was logged out and now has a new id. Somebody else may have used it in between, so the queued
         // writes are not sent without the user's confirmation.
         if before.device != 0 && !same_device && !self.login.is_renewal() {

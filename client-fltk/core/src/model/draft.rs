@@ -25,6 +25,9 @@ pub struct DraftState {
     /// The person whom the draft is for, if their conversation is [provisional](super::provisional).
     #[serde(default)]
     pub recipient: Option<Contact>,
+    /// During an edit: the number of the message to which the hidden text replies.
+    #[serde(default)]
+    pub hidden_reply_to: Option<u64>,
 }
 
 impl From<&str> for Draft {
@@ -44,6 +47,19 @@ pub enum Composing {
     /// Edits the message with this number. The edited text is kept here, so that it does not overwrite the draft of a
     /// new message.
     Edit(u64, Text),
+    /// Like `Edit`, for the message in the outbox that has this key.
+    EditUnsent(u64, Text),
+}
+
+impl Composing {
+    /// The edited text, during an edit.
+    #[must_use]
+    pub fn edited(&self) -> Option<&Text> {
+        match self {
+            Self::Edit(_, edited) | Self::EditUnsent(_, edited) => Some(edited),
+            Self::New | Self::Reply(_) => None,
+        }
+    }
 }
 
 /// An attachment whose contents the application has copied into its own storage, ready to be uploaded.

@@ -94,7 +94,7 @@ impl Model {
                 hash.number(message.id);
                 hash.number(message.sender);
                 hash.number(message.time_ms);
-                let Details { references, changed, edited_ms, reactions, pinned, replies, imported: _ } =
+                let Details { references, changed, edited_ms, reactions, pinned, replies, imported: _, thread: _ } =
                     message.details();
                 let counts = [references.mentions.len(), reactions.len()].map(|count| count as u64);
                 let numbers =
@@ -115,7 +115,8 @@ impl Model {
                 }
             }
         }
-        let local_tables = [super::security::DISMISSED, super::setup::FLAGS, super::alarm::DISMISSED_ENDS];
+        let local_tables =
+            [super::security::DISMISSED, super::setup::FLAGS, super::sections::FOLDED, super::alarm::DISMISSED_ENDS];
         for (table, key, value) in self.records.iter().filter(|(table, ..)| !local_tables.contains(table)) {
             hash.text(table);
             hash.number(key);

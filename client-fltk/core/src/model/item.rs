@@ -126,6 +126,26 @@ pub struct References {
     /// Whether it is a copy of another message.
     #[serde(default)]
     pub forwarded: bool,
+    /// The part that a message in the outbox plays in a forward.
+    #[serde(default)]
+    pub forwarding: Option<Forwarding>,
+}
+
+/// A message in the outbox that belongs to a forward.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Forwarding {
+    /// The cluster copies a message. The text in the outbox is only shown until then.
+    Copy {
+        /// Id of the conversation that has the original.
+        source: u64,
+        /// Number of the original.
+        number: u64,
+    },
+    /// A comment, which makes no sense alone. It is sent once the copies are stored, and refused if one of them is.
+    Comment {
+        /// Number of copies that were queued directly before it.
+        copies: u64,
+    },
 }
 
 /// See [`Message::details`].
@@ -142,15 +162,24 @@ pub struct Details {
     /// Whether it is pinned in its conversation.
     #[serde(default)]
     pub pinned: bool,
-    /// Number of replies to it that are not deleted.
+    /// Number of replies to it that are not deleted. The first message of a thread counts all of them.
     #[serde(default)]
     pub replies: u64,
     /// Whether an import has added it.
     #[serde(default)]
     pub imported: bool,
+    /// Number of the first message of its thread, if it replies to a reply. A copy that release 0.2.0 has stored lacks it.
+    #[serde(default)]
+    pub thread: u64,
 }
 
 impl Details {
+    /// Number of the first message of the thread in which this is a reply; `None` if it is no reply.
+    #[must_use]
+    pub fn first_of_thread(&self) -> Option<u64> {
+        [self.thread, self.references.reply_to].into_iter().find(|&number| number != 0)
+    }
+
     /// The details as a [`Message`] holds them.
     #[must_use]
     pub fn boxed(self) -> Option<Box<Self>> {
@@ -171,7 +200,7 @@ impl Message {
     /// The local copy of a stored message whose echo will not arrive. It only names its files, whose ids are not known.
     pub(crate) fn from_outbox(number: u64, sender: u64, time_ms: u64, text: &str, references: &References) -> Message {
         let text = Text(references.text_with(text));
-        let references = References { files: Vec::new(), ..references.clone() };
+        let references = References { files: Vec::new(), forwarding: None, ..references.clone() };
         let details = Details { references, ..Details::default() }.boxed();
         Message { number, sender, time_ms, text, details, ..Message::default() }
     }
@@ -180,7 +209,7 @@ impl Message {
     #[must_use]
     pub fn details(&self) -> &Details {
         const REFERENCES: References =
-            References { reply_to: 0, mentions: Vec::new(), files: Vec::new(), forwarded: false };
+            References { reply_to: 0, mentions: Vec::new(), files: Vec::new(), forwarded: false, forwarding: None };
         static NONE: Details = Details {
             references: REFERENCES,
             changed: 0,
@@ -189,6 +218,7 @@ impl Message {
             pinned: false,
             replies: 0,
             imported: false,
+            thread: 0,
         };
         self.details.as_deref().unwrap_or(&NONE)
     }
@@ -226,10 +256,12 @@ impl From<&item::Message<'_>> for Message {
                 mentions: message.mentions.clone(),
                 files,
                 forwarded: message.forwarded,
+                forwarding: None,
             },
             pinned: message.pinned,
             replies: message.replies,
             imported: message.imported,
+            thread: message.thread,
             changed: message.changed,
             edited_ms: message.edited_ms,
             reactions: message.reactions.iter().take(REACTIONS_MAX).map(Reaction::from).collect(),

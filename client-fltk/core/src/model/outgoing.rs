@@ -7,7 +7,7 @@ use wire::codec::Codec;
 use wire::samira2::table;
 use wire::v2::{Code, FromClient, Request, reply, request};
 
-use super::{Attachment, Delivery, Model, Record, References, Text};
+use super::{Attachment, Delivery, Forwarding, Model, Record, References, Text};
 
 /// Recipient of a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -116,6 +116,22 @@ impl Write {
         Self::Send { to, text, references: References::default() }
     }
 
+    /// Makes a forward of the message `number` of `source`, which shows `text` while it waits. `to` must not be a mere name.
+    #[must_use]
+    pub fn forward(to: Target, (source, number): (u64, u64), text: Text) -> Self {
+        let forwarding = Some(Forwarding::Copy { source, number });
+        Self::Send { to, text, references: References { forwarded: true, forwarding, ..References::default() } }
+    }
+
+    /// The part that the write plays in a forward, if any.
+    #[must_use]
+    pub fn forwarding(&self) -> Option<Forwarding> {
+        match self {
+            Self::Send { references, .. } => references.forwarding,
+            Self::Request { .. } => None,
+        }
+    }
+
     /// Whether it holds the text of a message.
     #[must_use]
     pub fn has_text(&self) -> bool {
@@ -143,7 +159,7 @@ impl Write {
                 reply_to: send.reply_to,
                 mentions: send.mentions,
                 files: send.files.iter().map(Attachment::from).collect(),
-                forwarded: false,
+                ..References::default()
             },
         }
     }
@@ -152,6 +168,14 @@ impl Write {
     #[must_use]
     pub fn request(&self, seq: u64) -> Option<Request<'_>> {
         let mut request = match self {
+            Self::Send { to, .. } if let Some(Forwarding::Copy { source, number }) = self.forwarding() => {
+                let (conversation, user) = match *to {
+                    Target::Conversation(conversation) => (conversation, 0),
+                    Target::Account { user, .. } => (0, user),
+                    Target::Username(_) => return None,
+                };
+                Request::Forward(request::Forward { conversation, user, source, number, seq: 0 })
+            }
             // The name is only for display.
             Self::Send { to: to @ Target::Account { .. }, text, references } => {
                 Request::Send(request::Send { username: "", ..to.send(text, references) })

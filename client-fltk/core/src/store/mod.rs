@@ -40,6 +40,9 @@ pub struct Identity {
     /// Why the cluster has logged this device out, in words for the user; empty while it is logged in.
     #[serde(default)]
     pub logout_reason: String,
+    /// The time of the account's last password reset, as of the last login of this device.
+    #[serde(default)]
+    pub known_reset_ms: u64,
 }
 
 /// What a store holds when it is opened.

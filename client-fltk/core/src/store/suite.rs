@@ -226,6 +226,7 @@ async fn identity_and_token_survive_reopen<S: Subject>() {
     let former_pins = vec![Pin([6; 16])];
     let token = Some(Token([9; 24]));
     let identity = Identity {
+        known_reset_ms: 3,
         cluster: "c1".into(),
         pin,
         former_pins,

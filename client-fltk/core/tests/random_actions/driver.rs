@@ -130,6 +130,10 @@ impl Driver {
                 }
                 return;
             }
+            Command::Replace { key, write } => {
+                let outcome = self.replace(key, write, cause);
+                return self.answer(ticket, outcome);
+            }
             Command::Discard { key } => {
                 let outcome = self.cancel(key, cause);
                 return self.answer(ticket, outcome);
@@ -150,11 +154,13 @@ impl Driver {
             }
             Command::Draft { .. } if !self.is_logged_in() => {}
             Command::Draft { conversation, draft } => self.change(vec![Delta::Draft { conversation, draft }], cause),
-            Command::SetSetupFlag(..) | Command::DismissAlarmEnd { .. } if !self.is_logged_in() => {}
+            Command::SetSetupFlag(..) | Command::Fold(..) | Command::DismissAlarmEnd { .. } if !self.is_logged_in() => {
+            }
             Command::DismissAlarmEnd { room, number } => {
                 self.change(vec![Delta::Record(client_core::model::alarm::end_dismissal(room, number))], cause);
             }
             Command::SetSetupFlag(flag, is_set) => self.change(vec![Delta::Record(flag.record(is_set))], cause),
+            Command::Fold(section, is_folded) => self.change(vec![Delta::Record(section.record(is_folded))], cause),
             Command::Typing { .. } | Command::Watch(_) | Command::View(_) | Command::ConnectNow => {}
             command => return self.request(ticket, command),
         }
@@ -426,6 +432,7 @@ impl Driver {
             return Err(Failure::Busy("the outbox is full".to_owned()));
         }
         match write {
+            Write::Send { references, .. } if references.forwarded => Ok(()),
             Write::Send { text, references, .. } => {
                 wire::text::check(&references.text_with(text)).map_err(|error| Failure::NotNow(error.to_string()))
             }
@@ -446,6 +453,15 @@ impl Driver {
         if let Some(ticket) = self.tickets.remove(&key) {
             self.answer(ticket, Err(Failure::Cancelled));
         }
+        Ok(Answer::Done)
+    }
+
+    fn replace(&mut self, key: u64, write: Write, cause: Cause) -> Result<Answer, Failure> {
+        let old = self.model.outbox.get(&key).filter(|old| old.state == WriteState::Queued).ok_or(Failure::TooLate)?;
+        let replaced = Outgoing { write: write.clone(), ..old.clone() };
+        self.check(&write)?;
+        self.accepted.push((key, write));
+        self.change(vec![Delta::Queued(replaced)], cause);
         Ok(Answer::Done)
     }
 

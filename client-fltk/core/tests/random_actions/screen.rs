@@ -23,7 +23,15 @@ pub(crate) enum Recipient {
 pub(crate) enum Mode {
     New,
     Reply(u64),
+    /// Edits the message with this number, or one that waits in the outbox for 0.
     Edit(u64),
+}
+
+impl Mode {
+    /// Whether Enter may have this effect if the user saw `self`. A waiting message may get its number meanwhile.
+    pub(crate) fn allows(self, effect: Self) -> bool {
+        self == effect || matches!((self, effect), (Self::Edit(0), Self::Edit(_)))
+    }
 }
 
 /// The screens that are open.

@@ -435,6 +435,7 @@ impl Window {
             Composing::New => layout.thread.map_or(Mode::New, Mode::Reply),
             Composing::Reply(number) => Mode::Reply(number),
             Composing::Edit(number, _) => Mode::Edit(number),
+            Composing::EditUnsent(..) => Mode::Edit(0),
         });
         let staged = chat.composer.staged(&self.app.model).into_iter();
         layout.files =
@@ -580,7 +581,7 @@ impl Window {
                 Listed::Person(person) => controls.push(entry(person.shown()).with_detail(&person.username)),
                 Listed::Room(room) => controls.push(entry(room.settings.name.clone())),
                 Listed::Heading(text) => controls.push(Control::text(text)),
-                Listed::More(_) | Listed::Messages(_) => {
+                Listed::Section(_) | Listed::More(_) | Listed::Messages(_) => {
                     controls.push(Control::new(Kind::Button, sidebar.accessible_label(row), row.chosen()));
                 }
             }
@@ -663,11 +664,12 @@ fn row_menu(chat: OpenChat<'_>, row: RowId) -> Vec<Control> {
 }
 
 fn timeline_row(chat: OpenChat<'_>, row: RowId) -> Control {
-    if row == RowId::Backlog {
-        return Control::button((chat.backlog_label(), chat::Input::ShowBacklog));
+    if let RowId::Backlog(index) = row {
+        return Control::button((chat.backlog_label(row), chat::Input::ShowBacklog(index)));
     }
     let text = chat.shown(row).and_then(|content| content.text()).unwrap_or_default();
     Control::new(row.number().map_or(Kind::Text, Kind::Message), text, None::<Msg>)
+        .with_detail(chat.label(row).unwrap_or_default())
 }
 
 fn completion(chat: OpenChat<'_>) -> Vec<Control> {

@@ -67,6 +67,8 @@ pub(crate) struct World {
     pub(crate) trace: Option<Vec<String>>,
     /// True if a key or a message of the current intent has gone to the wrong place.
     has_gone_astray: bool,
+    /// True while the link stays down, which is until the user waits or turns to something else.
+    is_link_held_down: bool,
     replies: Replies,
     lists: Lists,
     /// The logins whose end the window knows of.
@@ -93,6 +95,7 @@ impl World {
             violations: Vec::new(),
             trace: is_traced.then(Vec::new),
             has_gone_astray: false,
+            is_link_held_down: false,
             replies: Replies::default(),
             lists: Lists::default(),
             ended: Vec::new(),
@@ -152,7 +155,16 @@ impl World {
         }
     }
 
+    /// Takes the link down until the next [`settle`](Self::settle) or the end of the intent.
+    pub(crate) fn hold_link_down(&mut self) {
+        self.note(|| "  (the link goes down)".to_owned());
+        self.is_link_held_down = true;
+        self.driver.go_offline();
+        self.deliver_events();
+    }
+
     pub(crate) fn end_intent(&mut self) {
+        self.is_link_held_down = false;
         if std::mem::take(&mut self.has_gone_astray) {
             self.intents.forgive();
         }
@@ -190,6 +202,9 @@ impl World {
 
     /// Lets the time between two actions pass.
     pub(crate) fn pass_time(&mut self) {
+        if self.is_link_held_down {
+            return self.deliver_events();
+        }
         self.disturb();
         let mut steps = self.conditions.speed * 2.0 * self.rng.f32();
         while steps > self.rng.f32() && !self.driver.is_idle() {
@@ -217,6 +232,7 @@ impl World {
     /// Waits until every request is answered and every file is read.
     pub(crate) fn settle(&mut self) {
         self.note(|| "  (waits)".to_owned());
+        self.is_link_held_down = false;
         self.window.now_ms += PAUSE_MS;
         self.tick();
         for _ in 0..SETTLE_STEPS_MAX {

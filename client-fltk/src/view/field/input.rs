@@ -64,7 +64,7 @@ impl Field {
         self.focus();
         let at = self.under_mouse();
         match (app::event_mouse_button(), app::event_clicks_num()) {
-            (MouseButton::Right, _) => self.show_menu(app::event_coords()),
+            (MouseButton::Right, _) => self.show_menu(app::event_coords(), at),
             (MouseButton::Middle, _) => {
                 self.move_to(at, false);
                 self.state.borrow_mut().is_pasting_markup = false;
@@ -76,7 +76,8 @@ impl Field {
         }
     }
 
-    fn show_menu(&self, at: (i32, i32)) {
+    /// Opens the menu at the point `at`, for the word at the byte offset `offset`.
+    fn show_menu(&self, at: (i32, i32), offset: usize) {
         let item = |icon, label, letter, action| {
             let field = self.clone();
             let choice = Choice::new(move || _ = field.perform(action));
@@ -92,7 +93,15 @@ impl Field {
             item(Icon::Select, strings::SELECT_ALL_TEXT.tr(), 'a', InField::SelectAll),
             item(Icon::Reply, strings::UNDO_TYPING.tr(), 'z', InField::Undo),
         ];
-        self.ui.pop_up(at, Menu::of_groups([clipboard, editing]));
+        self.ui.pop_up(
+            at,
+            Menu::of_groups([
+                self.correction_items(offset),
+                clipboard,
+                editing,
+                Vec::from_iter(self.spelling_switch()),
+            ]),
+        );
     }
 
     /// The selected text, unless it is concealed.
@@ -175,7 +184,7 @@ impl Field {
             }
             InField::Undo => self.edit(Buffer::undo),
             InField::Redo => self.edit(Buffer::redo),
-            InField::Menu => self.show_menu((self.widget.x(), self.widget.y())),
+            InField::Menu => self.show_menu((self.widget.x(), self.widget.y()), to),
         }
         true
     }

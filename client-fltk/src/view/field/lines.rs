@@ -6,7 +6,7 @@ use std::ops::Range;
 use client_core::layout::{TextLine, lay_out, prefix};
 
 use crate::look::paint::{self, PLAIN, Rect, run_width};
-use crate::look::{Palette, sizes};
+use crate::look::{Palette, Rgb, sizes};
 
 /// Size of the blocks into which a long text is divided. A draft may be a megabyte long, so only the block with the
 /// caret and its two neighbours are laid out.
@@ -52,6 +52,11 @@ impl Lines {
     /// Number of lines, at least one.
     pub(super) fn count(&self) -> usize {
         self.lines.len()
+    }
+
+    /// The part of the text that is laid out, and the byte offset at which it begins.
+    pub(super) fn laid_out(&self) -> (usize, &str) {
+        (self.start, &self.shown)
     }
 
     fn to_shown(&self, at: usize) -> usize {
@@ -108,6 +113,19 @@ impl Lines {
         let x = f64::from(x) - self.left(line);
         let is_beyond = if line.is_rtl { x < 0.0 } else { x > line.width() };
         if is_beyond { self.ends(index).1 } else { self.to_text(line.caret(&self.shown, x, run_width)) }
+    }
+
+    /// Draws a zigzag below a part of the text, on the lines that [`Lines::draw`] draws.
+    pub(super) fn underline(&self, first: usize, area: Rect, part: Range<usize>, rgb: Rgb) {
+        let part = self.to_shown(part.start)..self.to_shown(part.end);
+        for (line, top) in self.lines.iter().skip(first).zip((area.y..area.y + area.h).step_by(sizes::LINE as usize)) {
+            for (from, width) in line.stripes(&self.shown, &part, run_width) {
+                let left = area.x + (self.left(line) + from).round() as i32;
+                for x in (0..width as i32).step_by(2) {
+                    paint::fill(Rect::new(left + x, top + sizes::LINE - 3 + x / 2 % 2, 2, 1), rgb);
+                }
+            }
+        }
     }
 
     /// Draws the lines from `first` on that fit into `area`.

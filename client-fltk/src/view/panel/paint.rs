@@ -1,6 +1,6 @@
 //! Height and look of each kind of row in the panel.
 
-use client_core::app::panel::{Row, RowKind};
+use client_core::app::panel::{Row, RowKind, Tone};
 use client_core::icon::Icon;
 use client_core::layout::lay_out;
 
@@ -26,6 +26,14 @@ const ARROW: i32 = 18;
 
 /// Width that the avatar of a person or room takes, together with its distance to the text.
 const AVATAR_INDENT: i32 = sizes::AVATAR + 12;
+
+/// Height of a filter, the side of its icon, and the space that follows it to the right and below.
+const CHIP: i32 = 30;
+const CHIP_ICON: i32 = 16;
+const CHIP_GAP: i32 = 6;
+
+/// Space below a row that is a card of its own.
+const CARD_GAP: i32 = 10;
 
 /// Pixels of one module of a QR code with so many on a side, in a row of this width.
 fn qr_scale(modules: usize, width: i32) -> i32 {
@@ -72,12 +80,57 @@ fn beside_switch(width: i32) -> i32 {
     width - 2 * MARGIN - sizes::SWITCH - 12
 }
 
+/// Width that a filter takes in its line.
+pub(super) fn chip_width(row: &Row) -> i32 {
+    SMALL.width(&row.label).ceil() as i32 + 2 + 2 * BOX_PAD + row.icon.map_or(0, |_| CHIP_ICON + 6) + CHIP_GAP
+}
+
+fn draw_chip(row: &Row, is_on: bool, pill: Rect, is_hovered: bool, palette: &Palette) {
+    let (ground, edge, rgb) = match (is_on, is_hovered) {
+        (true, _) => (palette.accent_fill, palette.accent_fill, palette.on_fill),
+        (false, true) => (palette.selected, palette.line, palette.text),
+        (false, false) => (palette.surface, palette.line, palette.text),
+    };
+    paint::boxed(pill, CHIP / 2, ground, edge);
+    let mut inner = Rect { x: pill.x + BOX_PAD, w: pill.w - 2 * BOX_PAD, ..pill };
+    if let Some(icon) = row.icon {
+        paint::icon(icon, Rect { w: CHIP_ICON, ..inner }, CHIP_ICON, rgb);
+        inner = Rect { x: inner.x + CHIP_ICON + 6, w: inner.w - CHIP_ICON - 6, ..inner };
+    }
+    paint::line(&row.label, inner, SMALL, rgb);
+}
+
+/// Draws a card's name and state in one line, and its detail below them.
+fn draw_card_with_state(row: &Row, state: &str, tone: Tone, frame: Rect, ground: Rgb, palette: &Palette) {
+    const DOT: i32 = 8;
+    let rgb = match tone {
+        Tone::Good => palette.good_text,
+        Tone::Warning => palette.warning_text,
+        Tone::Bad => palette.danger_text,
+    };
+    paint::boxed(frame, sizes::CARD_RADIUS, ground, palette.line);
+    let first = Rect::new(frame.x + MARGIN, frame.y + BOX_PAD, frame.w - 2 * MARGIN, sizes::LINE);
+    let first = draw_icon(row, first, palette.text_dim);
+    let state_width = (SMALL_BOLD.width(state).ceil() as i32 + 2).min(first.w / 2);
+    let state_place = Rect { x: first.x + first.w - state_width, w: state_width, ..first };
+    paint::line(state, state_place, SMALL_BOLD, rgb);
+    paint::circle(state_place.x - DOT - 6, first.y + (first.h - DOT) / 2, DOT, rgb);
+    paint::line(&row.label, Rect { w: first.w - state_width - DOT - 12, ..first }, BOLD, palette.text);
+    paint::lines(&row.detail, (first.x, first.y + first.h), first.w, SMALL, palette.text_dim);
+}
+
 /// Height of a row of this width.
 pub(super) fn height(row: &Row, width: i32) -> i32 {
     let boxed = |text: &str| paint::height_of_lines(text, width - 2 * (MARGIN + BOX_PAD), PLAIN) + 2 * BOX_PAD + 8;
     match &row.kind {
         RowKind::Heading => 32,
         RowKind::Link { .. } => 44,
+        RowKind::Chip(_) => CHIP + CHIP_GAP,
+        RowKind::Thumbnail(_) => width,
+        RowKind::Card { .. } => {
+            let detail = paint::height_of_lines(&row.detail, width - 2 * MARGIN - indent(row), SMALL);
+            sizes::LINE + detail + 2 * BOX_PAD + CARD_GAP
+        }
         RowKind::Text { .. } => paint::height_of_lines(&row.label, width - 2 * MARGIN, PLAIN) + 16,
         RowKind::Switch(_) => height_of_texts(row, PLAIN, beside_switch(width)) + 16,
         RowKind::Button { .. } | RowKind::Cancel => sizes::FIELD + 16,
@@ -132,7 +185,13 @@ pub(super) fn card(rect: Rect, [joins_above, joins_below]: [bool; 2], is_hovered
 pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui: &Ui) {
     let palette = ui.palette();
     let inner = Rect::new(rect.x + MARGIN, rect.y + 8, rect.w - 2 * MARGIN, rect.h - 16);
-    let outline = if is_in_card(row) { rect } else { Rect::new(rect.x + 8, rect.y, rect.w - 16, rect.h) };
+    let outline = match row.kind {
+        RowKind::Chip(_) => Rect { w: rect.w - CHIP_GAP, h: CHIP, ..rect },
+        RowKind::Thumbnail(_) => rect.inset(2),
+        RowKind::Card { .. } => Rect { h: rect.h - CARD_GAP, ..rect },
+        _ if is_in_card(row) => rect,
+        _ => Rect::new(rect.x + 8, rect.y, rect.w - 16, rect.h),
+    };
     let boxed = |text: &str, fill, rgb| {
         let frame = Rect { y: rect.y + 4, h: rect.h - 8, ..inner };
         paint::rounded(frame, sizes::FIELD_RADIUS, fill);
@@ -140,13 +199,16 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
     };
     let is_button = matches!(row.kind, RowKind::Button { .. } | RowKind::Cancel);
     let ground = if is_hovered { palette.selected } else { palette.panel };
-    if is_hovered && !is_button && !is_in_card(row) {
+    if is_hovered && matches!(row.kind, RowKind::File(_)) {
         paint::rounded(outline, sizes::FIELD_RADIUS, ground);
     }
-    if has_cursor && !is_button {
-        paint::rounded_line(outline.inset(1), sizes::FIELD_RADIUS, 1, palette.accent);
-    }
     match &row.kind {
+        &RowKind::Chip(is_on) => draw_chip(row, is_on, outline, is_hovered, palette),
+        &RowKind::Card { state, tone } => draw_card_with_state(row, state, tone, outline, ground, palette),
+        RowKind::Thumbnail(card) => {
+            let grounds = cards::Grounds { around: palette.surface, card: palette.panel };
+            cards::draw_card(card, outline, grounds, palette, &mut ui.images());
+        }
         RowKind::Heading => paint::label(&row.label, Rect { y: inner.y + 4, ..inner }, SMALL_BOLD, palette.text_dim),
         &RowKind::Text { is_dim } => {
             let rgb = if is_dim { palette.text_dim } else { palette.text };
@@ -271,5 +333,10 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             let scale = qr_scale(code.0.len(), rect.w);
             paint::qr_code(&code.0, (inner.x + (inner.w - code.0.len() as i32 * scale) / 2, inner.y), scale);
         }
+    }
+    if has_cursor && !is_button {
+        let radius = if matches!(row.kind, RowKind::Chip(_)) { CHIP / 2 } else { sizes::FIELD_RADIUS };
+        let rgb = if row.kind == RowKind::Chip(true) { palette.on_fill } else { palette.accent };
+        paint::rounded_line(outline.inset(1), radius, 1, rgb);
     }
 }

@@ -13,8 +13,8 @@ use fltk::prelude::*;
 use fltk::widget::Widget;
 
 use super::paint;
+use super::places::places;
 use crate::look::paint::{Rect, fill, rounded};
-use crate::look::sizes;
 use crate::view::accessibility::{node_at, node_of};
 use crate::view::keys::{self, InList};
 use crate::view::ui::{Accessible, NodeIds, Ui};
@@ -43,6 +43,8 @@ struct State {
     rows: Vec<Row>,
     /// Place of each row, from the top left corner of the first.
     places: Vec<Rect>,
+    /// True if the last row stays at the bottom of the widget while the others scroll.
+    has_pinned_row: bool,
     offset: i32,
     /// Row that has focus while the widget has it.
     cursor: Option<usize>,
@@ -76,7 +78,7 @@ impl Rows {
     }
 
     /// Shows the rows of the form with this id.
-    pub(super) fn sync(&mut self, id: u64, rows: Vec<Row>, rect: Rect) {
+    pub(super) fn sync(&mut self, id: u64, rows: Vec<Row>, has_pinned_row: bool, rect: Rect) {
         self.widget.resize(rect.x, rect.y, rect.w, rect.h);
         let mut state = self.state.borrow_mut();
         if state.id != id {
@@ -90,6 +92,7 @@ impl Rows {
         let same = state.cursor.into_iter().chain(0..rows.len()).find(is_same);
         state.places = places(&rows, rect.w);
         state.rows = rows;
+        state.has_pinned_row = has_pinned_row;
         let in_place =
             state.cursor.filter(|&at| state.rows.get(at).is_some_and(|row| row.kind != RowKind::Choice(false)));
         let cursor = same.or(in_place).filter(|&at| self.widget.has_focus() && state.can_choose(at));
@@ -100,31 +103,6 @@ impl Rows {
     pub(super) fn focus(&mut self) {
         let _ = self.widget.take_focus();
     }
-}
-
-/// Width of the content, which is narrower for a confirmation.
-pub(super) fn column_width(rows: &[Row], space: i32) -> i32 {
-    let has = |is_kind: fn(&RowKind) -> bool| rows.iter().any(|row| is_kind(&row.kind));
-    let is_confirmation = has(|kind| *kind == RowKind::Cancel) && !has(|kind| matches!(kind, RowKind::Qr(_)));
-    space.min(if is_confirmation { sizes::CONFIRMATION } else { sizes::COLUMN })
-}
-
-/// Puts rows below each other in a centred column.
-fn places(rows: &[Row], space: i32) -> Vec<Rect> {
-    let width = column_width(rows, space);
-    let column = Rect::new((space - width) / 2, 0, width, 0);
-    let inner = column.inset(paint::MARGIN);
-    let mut last = Rect::default();
-    let mut was_in_card = false;
-    let place = |row: &Row| {
-        let is_in_card = paint::is_in_card(row);
-        let y = last.y + last.h + if is_in_card == was_in_card { 0 } else { 6 };
-        let span = if is_in_card { inner } else { column };
-        last = Rect { y, h: paint::height(row, span.w), ..span };
-        was_in_card = is_in_card;
-        last
-    };
-    rows.iter().map(place).collect()
 }
 
 impl State {
@@ -138,7 +116,9 @@ impl State {
 
     /// Whether a row takes the cursor.
     fn can_choose(&self, at: usize) -> bool {
-        self.rows.get(at).is_some_and(|row| row.press.is_some() || matches!(row.kind, RowKind::Item { .. }))
+        self.rows
+            .get(at)
+            .is_some_and(|row| row.press.is_some() || matches!(row.kind, RowKind::Item { .. } | RowKind::Card { .. }))
     }
 
     /// Next row that can be chosen, below or above `from`, or from the end for `None`.
@@ -151,14 +131,27 @@ impl State {
 
     /// Row on which the cursor begins. Among options that is the current one, so that holding Enter changes no setting.
     fn first_cursor(&self) -> Option<usize> {
-        self.rows.iter().position(|row| row.kind == RowKind::Choice(true)).or_else(|| self.step(None, true))
+        let last_chip = self.rows.iter().rposition(|row| matches!(row.kind, RowKind::Chip(_)));
+        let current = self.rows.iter().position(|row| row.kind == RowKind::Choice(true));
+        current.or_else(|| self.step(last_chip, true))
+    }
+
+    fn pinned(&self) -> Option<usize> {
+        self.rows.len().checked_sub(1).filter(|_| self.has_pinned_row)
+    }
+
+    /// Place of a row, from the top left corner of a widget of this height.
+    fn place(&self, at: usize, h: i32) -> Rect {
+        let place = self.places[at].moved(0, -self.offset);
+        if self.pinned() == Some(at) { Rect { y: place.y.min(h - place.h), ..place } } else { place }
     }
 
     /// Moves the cursor to a row, and scrolls it into view. The first row brings the texts above it along.
     fn move_to(&mut self, at: usize, h: i32) {
         self.cursor = Some(at);
         let top = if self.step(Some(at), false).is_none() { 0 } else { self.places[at].y };
-        self.offset = self.offset.min(top).max(self.places[at].y + self.places[at].h - h);
+        let covered = self.pinned().filter(|&pinned| pinned != at).map_or(0, |pinned| self.places[pinned].h);
+        self.offset = self.offset.min(top).max(self.places[at].y + self.places[at].h + covered - h);
     }
 
     /// Posts the input of a row as the user has seen it. The next sync brings a new one.
@@ -169,16 +162,17 @@ impl State {
     }
 
     /// Row at a distance from the top of the widget, if it can be chosen.
-    fn at(&self, x: i32, y: i32) -> Option<usize> {
-        self.places.iter().position(|place| place.contains(x, y + self.offset)).filter(|&at| self.can_choose(at))
+    fn at(&self, x: i32, y: i32, h: i32) -> Option<usize> {
+        (0..self.rows.len()).rfind(|&at| self.place(at, h).contains(x, y)).filter(|&at| self.can_choose(at))
     }
 
     /// Rows that are visible or have the cursor, with their places in the window.
     fn shown(&self, window: Rect) -> impl Iterator<Item = (usize, &Row, Rect)> {
-        let placed = self.rows.iter().enumerate().map(move |(at, row)| {
-            let place = self.places[at];
-            (at, row, Rect { x: window.x + place.x, y: window.y + place.y - self.offset, ..place })
-        });
+        let placed = self
+            .rows
+            .iter()
+            .enumerate()
+            .map(move |(at, row)| (at, row, self.place(at, window.h).moved(window.x, window.y)));
         placed.filter(move |&(at, _, rect)| {
             self.cursor == Some(at) || (rect.y + rect.h > window.y && rect.y < window.y + window.h)
         })
@@ -203,14 +197,14 @@ impl State {
             Event::Push => {
                 // The second click of a double click would hit a row of the next screen.
                 let is_repeated = app::event_clicks() && self.hover.is_none();
-                if let Some(at) = self.at(x, y).filter(|_| !is_repeated) {
+                if let Some(at) = self.at(x, y, h).filter(|_| !is_repeated) {
                     self.cursor = Some(at);
                     self.hover = Some(at);
                     self.choose(at, ui);
                 }
             }
             Event::Enter | Event::Move | Event::Leave => {
-                let hover = self.at(x, y).filter(|&at| event != Event::Leave && self.rows[at].press.is_some());
+                let hover = self.at(x, y, h).filter(|&at| event != Event::Leave && self.rows[at].press.is_some());
                 draw::set_cursor(if hover.is_some() { Cursor::Hand } else { Cursor::Default });
                 if std::mem::replace(&mut self.hover, hover) == hover {
                     return true;
@@ -244,6 +238,9 @@ impl State {
         fill(window, palette.surface);
         let shows_cursor = widget.has_focus() && keys::was_used_last();
         for (at, row, rect) in self.shown(window) {
+            if self.pinned() == Some(at) {
+                fill(rect, palette.surface);
+            }
             if paint::is_in_card(row) {
                 let joins =
                     [at.wrapping_sub(1), at + 1].map(|other| self.rows.get(other).is_some_and(paint::is_in_card));
@@ -277,7 +274,9 @@ impl Accessible for Rows {
                 RowKind::Heading => (Role::Heading, row.label.clone()),
                 RowKind::Text { .. } | RowKind::Warning => (Role::Paragraph, row.label.clone()),
                 RowKind::Quote(text) => (Role::Paragraph, format!("{}: {}", row.label, &**text)),
-                RowKind::File(_) => (Role::Button, row.label.clone()),
+                RowKind::File(_) | RowKind::Thumbnail(_) => (Role::Button, row.label.clone()),
+                RowKind::Chip(_) => (Role::CheckBox, row.label.clone()),
+                RowKind::Card { state, .. } => (item, format!("{}, {state}", row.label)),
                 RowKind::Hit { text, .. } => (Role::Button, format!("{}: {}", row.label, &**text)),
                 RowKind::Qr(_) => (Role::Image, row.label.clone()),
                 RowKind::Portrait(_) => (Role::Paragraph, [&*row.label, &row.detail].join("\n")),
@@ -294,11 +293,17 @@ impl Accessible for Rows {
                 }
             };
             let mut node = node_at(role, &label, (rect.x, rect.y, rect.w, rect.h));
-            if let RowKind::Switch(on) | RowKind::Choice(on) = row.kind {
+            if let RowKind::Switch(on) | RowKind::Choice(on) | RowKind::Chip(on) = row.kind {
                 node.set_toggled(on.into());
             }
-            if matches!(row.kind, RowKind::Switch(_) | RowKind::Choice(_) | RowKind::Item { .. } | RowKind::Step { .. })
-            {
+            if matches!(
+                row.kind,
+                RowKind::Switch(_)
+                    | RowKind::Choice(_)
+                    | RowKind::Item { .. }
+                    | RowKind::Step { .. }
+                    | RowKind::Card { .. }
+            ) {
                 node.set_description(client_core::sanitize::plain(&row.detail).as_ref());
             }
             // Focus is on a button, so a question above it would otherwise go unheard.

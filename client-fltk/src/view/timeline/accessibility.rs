@@ -27,7 +27,7 @@ fn number(row_id: RowId) -> u64 {
         RowId::Message(number) => number << 2,
         RowId::Outgoing(key) => key << 2 | 1,
         RowId::Gap { after, .. } => after << 2 | 2,
-        RowId::Backlog => 3,
+        RowId::Backlog(index) => (index as u64) << 2 | 3,
     }
 }
 
@@ -37,7 +37,7 @@ fn accessible_label(chat: OpenChat<'_>, row_id: RowId, shown: &str) -> Option<St
     let Some(body) = found.body() else {
         return Some(match found {
             RowContent::Notice(_, text) => return (!text.is_empty()).then_some(text),
-            RowContent::Backlog => chat.backlog_label(),
+            RowContent::Backlog => chat.backlog_label(row_id),
             _ => strings::MESSAGES_NOT_LOADED.to_string(),
         });
     };
@@ -62,7 +62,7 @@ fn accessible_label(chat: OpenChat<'_>, row_id: RowId, shown: &str) -> Option<St
 
 impl Accessible for AccessibleTimeline {
     fn nodes(&self, app: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
-        let Some(chat) = app.chat() else { return };
+        let Some(chat) = app.chat_in(self.state.borrow().pane) else { return };
         let state = self.state.borrow();
         let x = self.widget.x();
         let y = self.widget.y();
@@ -73,7 +73,7 @@ impl Accessible for AccessibleTimeline {
         for row in state.rows.iter().filter(|row| in_sight(row.top, row.h) || state.cursor == Some(row.id)) {
             let shown = state.cache.laid_out(row.id).map_or("", |text| &text.shown);
             let Some(words) = accessible_label(chat, row.id, shown) else { continue };
-            let role = if row.id == RowId::Backlog { Role::Button } else { Role::ListItem };
+            let role = if matches!(row.id, RowId::Backlog(_)) { Role::Button } else { Role::ListItem };
             let mut node = node_at(role, &words, (x, y + row.top, row.w, row.h));
             if let RowId::Message(number) = row.id {
                 node.set_selected(chat.chat.selected.contains(&number));
@@ -94,7 +94,7 @@ impl Accessible for AccessibleTimeline {
     fn act(&self, ui: &Ui, row_id: Option<u64>, action: Action, _: Option<&str>) {
         let found = self.state.borrow().rows.iter().map(|row| row.id).find(|&row| Some(number(row)) == row_id);
         let app = ui.app();
-        let Some(chat) = app.chat() else { return };
+        let Some(chat) = app.chat_in(self.state.borrow().pane) else { return };
         match (action, found) {
             (Action::Focus, found) => {
                 let _ = self.widget.clone().take_focus();

@@ -30,7 +30,7 @@ pub(super) fn handle(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ev
     let y = app::event_y() - widget.y();
     let h = widget.h();
     let app = ui.app();
-    let Some(chat) = app.chat() else { return false };
+    let Some(chat) = app.chat_in(state.borrow().pane) else { return false };
     match event {
         // The drop then arrives as a paste.
         Event::DndEnter | Event::DndDrag | Event::DndRelease => return chat.composer.may_attach(chat.cx.model),
@@ -273,7 +273,7 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, chat: OpenChat<'_>, widget: 
             state.borrow_mut().step(chat, true, h);
         }
         InMessages::First => state.borrow_mut().anchor = Anchor::Number(1, 0),
-        InMessages::Newest => ui.post(Input::Newest),
+        InMessages::Newest => ui.post(chat.addressed(Input::Newest)),
         InMessages::Delete => match number {
             Some(number) if !is_selecting => ui.post(Input::DeleteOne(number)),
             _ => ui.post(Input::DeleteSelected),
@@ -304,7 +304,9 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, chat: OpenChat<'_>, widget: 
             let Some(input) = cursor.and_then(|row_id| action(chat, row_id)) else { return false };
             ui.post(input);
         }
-        InMessages::Select if cursor == Some(RowId::Backlog) => ui.post(Input::ShowBacklog),
+        InMessages::Select if let Some(RowId::Backlog(index)) = cursor => {
+            ui.post(chat.addressed(Input::ShowBacklog(index)))
+        }
         InMessages::Select => match number {
             Some(number) => ui.post(Input::Toggle(number)),
             None => return false,

@@ -174,7 +174,7 @@ impl Row {
         let offered = [(Icon::Smile, chat.react(self.id)), (Icon::Reply, chat.reply(self.id)), (Icon::More, None)];
         let Rect { x, y, w, .. } = self.bubble;
         let is_own = self.is_own;
-        let has_menu = self.id != RowId::Backlog;
+        let has_menu = !matches!(self.id, RowId::Backlog(_));
         offered.into_iter().filter(move |(icon, msg)| msg.is_some() || (*icon == Icon::More && has_menu)).zip(0..).map(
             move |((icon, msg), at)| {
                 (
@@ -284,8 +284,8 @@ impl Cache {
             overflow: 0,
         };
         let Some(found) = chat.shown(row_id) else { return row };
-        if row_id == RowId::Backlog {
-            let w = (BOLD.width(&chat.backlog_label()).ceil() as i32 + 2 * MARGIN).min(self.width - 2 * MARGIN);
+        if let RowId::Backlog(_) = row_id {
+            let w = (BOLD.width(&chat.backlog_label(row_id)).ceil() as i32 + 2 * MARGIN).min(self.width - 2 * MARGIN);
             row.bubble = Rect::new((self.width - w) / 2, row.h - BACKLOG - 6, w, BACKLOG);
         }
         if found.time_ms().is_none() {
@@ -323,8 +323,8 @@ impl Cache {
             mentions::named(chat.cx.model, &mentions),
         ));
         if self.blocks.get(&row_id).is_none_or(|(known, ..)| *known != source) {
-            let parse = || match call {
-                Some(call) => Formatted::plain(call.text),
+            let parse = || match &call {
+                Some(call) => Formatted::plain(&call.text),
                 None => chat.formatted(row_id).unwrap_or_else(|| Formatted::plain("")),
             };
             let lines_max = if is_shortened { SHORTENED_LINES } else { usize::MAX };

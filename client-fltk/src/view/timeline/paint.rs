@@ -22,7 +22,7 @@ impl TimelineState {
     pub(super) fn draw(&mut self, widget: &Widget, ui: &Ui) {
         let frames = self.frames.clone();
         let app = ui.app();
-        let Some(chat) = app.chat() else { return };
+        let Some(chat) = app.chat_in(self.pane) else { return };
         let palette = ui.palette();
         frames.measure(crate::frames::DRAW, || {
             let window = Rect::of(widget);
@@ -68,7 +68,7 @@ impl TimelineState {
     }
 
     fn row(&self, row: &Row, app: &App, window: Rect, palette: &Palette, has_focus: bool) {
-        let Some(chat) = app.chat() else { return };
+        let Some(chat) = app.chat_in(self.pane) else { return };
         let Some(found) = chat.shown(row.id) else { return };
         let mut y = window.y + row.top;
         let is_room = chat.cx.model.room(chat.id()).is_some();
@@ -79,7 +79,7 @@ impl TimelineState {
             }
             RowContent::Backlog => {
                 let has_cursor = has_focus && self.cursor == Some(row.id);
-                return self.backlog(row, &chat.backlog_label(), window, palette, has_cursor);
+                return self.backlog(row, &chat.backlog_label(row.id), window, palette, has_cursor);
             }
             RowContent::Message(..) | RowContent::Notice(..) | RowContent::Outgoing(..) => {}
         }
@@ -152,7 +152,7 @@ impl TimelineState {
         }
         reactions(row, chat, window, palette);
         if let Some(call) = chat.call_entry(row.id) {
-            call_entry(call, line_at(row.text_top), palette);
+            call_entry(&call, line_at(row.text_top), palette);
         } else if client_core::emoji::is_lone(body.text) {
             paint::text(
                 body.text,
@@ -180,11 +180,11 @@ impl TimelineState {
 }
 
 /// Draws the icon and the description of a call, in place of the text of its message.
-fn call_entry(call: CallEntry, line: Rect, palette: &Palette) {
+fn call_entry(call: &CallEntry, line: Rect, palette: &Palette) {
     let (icon, rgb) =
         if call.is_missed { (Icon::PhoneMissed, palette.danger_text) } else { (Icon::Phone, palette.text) };
     paint::icon(icon, Rect { w: sizes::ICON, ..line }, 18, rgb);
-    paint::line(call.text, Rect { x: line.x + CALL_INDENT, w: line.w - CALL_INDENT, ..line }, PLAIN, rgb);
+    paint::line(&call.text, Rect { x: line.x + CALL_INDENT, w: line.w - CALL_INDENT, ..line }, PLAIN, rgb);
 }
 
 /// Draws the link to the replies, and the buttons of the row under the mouse.

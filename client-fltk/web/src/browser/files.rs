@@ -69,6 +69,8 @@ extern "C" {
     fn play(serial: f64, id: f64, is_video: bool, url: &str) -> Promise;
     #[wasm_bindgen(js_name = cancelPlayer)]
     fn cancel_player(serial: f64);
+    #[wasm_bindgen(js_name = stop)]
+    pub(crate) fn stop_player();
 }
 
 #[wasm_bindgen(raw_module = "./recorder.js")]

@@ -45,7 +45,7 @@ pub(super) fn room_bar(ui: Ui) -> AnyView {
 }
 
 /// A call in the history.
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, PartialEq)]
 pub(super) struct Entry {
     call: CallEntry,
     may_call_back: bool,
@@ -53,15 +53,15 @@ pub(super) struct Entry {
 
 impl Entry {
     pub(super) fn new(app: &App, call: CallEntry) -> Self {
-        Self { call, may_call_back: call.is_missed && app.call_buttons().is_some() }
+        Self { may_call_back: call.is_missed && app.call_buttons().is_some(), call }
     }
 
     /// What its bubble shows in place of the text.
-    pub(super) fn view(self) -> AnyView {
+    pub(super) fn view(&self) -> AnyView {
         let (class, symbol) =
             if self.call.is_missed { ("call-entry missed", Icon::PhoneMissed) } else { ("call-entry", Icon::Phone) };
         let call_back =
             self.may_call_back.then(|| action(CALL_BACK, "call-back", vec![text("", strings::CALL_BACK.tr())]));
-        block(class, vec![icon(symbol), text("", self.call.text), call_back.into_any()])
+        block(class, vec![icon(symbol), text("", &self.call.text), call_back.into_any()])
     }
 }

@@ -153,6 +153,11 @@ pub(crate) fn listed(ui: Ui, card: &Card) -> Vec<AnyView> {
     parts
 }
 
+/// The contents of a cell in a grid of pictures. The cell itself is the button.
+pub(crate) fn in_grid(ui: Ui, card: &Card) -> Vec<AnyView> {
+    vec![preview_or_tile(ui, card.thumbnail(), card.icon), text("sr-only", alt(card))]
+}
+
 fn picture(url: &str, alt: &str) -> AnyView {
     html::img().attr("src", url.to_owned()).attr("alt", alt.to_owned()).into_any()
 }
@@ -248,12 +253,17 @@ pub(crate) fn viewer(ui: Ui) -> AnyView {
             copied.set(if settled(written).await.is_ok() { strings::COPIED.tr() } else { strings::NOT_COPIED.tr() });
         });
     };
+    let locate = widgets::show_some(ui.memo(|app| app.gallery().show_in_conversation().map(drop)), move |()| {
+        let jump = move |_| ui.post_from(|app| app.gallery().show_in_conversation());
+        icon_button(Icon::Chat, strings::SHOW_IN_CONVERSATION.tr(), jump)
+    });
     let bar = block(
         "bar",
         vec![
             icon_button(Icon::Close, strings::CLOSE.tr(), move |_| close()),
             about,
             widgets::show(move || text("detail", copied.get())),
+            locate,
             icon_button(Icon::Copy, strings::COPY_PICTURE.tr(), copy),
         ],
     );

@@ -42,7 +42,7 @@ fn toggle(ui: Ui, screen: Screen) {
     ui.post(ui.with(|app| app.toggle_panel(screen)));
 }
 
-fn titles(title: &str, is_bot: bool, subtitle: String) -> AnyView {
+pub(super) fn titles(title: &str, is_bot: bool, subtitle: String) -> AnyView {
     block("titles", vec![html::h2().child(widgets::name(title, is_bot)).into_any(), text("subtitle", subtitle)])
 }
 

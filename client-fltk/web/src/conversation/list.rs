@@ -5,7 +5,7 @@ use std::mem;
 use std::ops::Range;
 
 use client_core::app::App;
-use client_core::app::chat::RowId;
+use client_core::app::chat::{Pane, RowId};
 use wasm_bindgen::JsCast;
 use web_sys::{DomRect, Element, FocusOptions, HtmlElement, Node};
 
@@ -21,9 +21,9 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    fn build(app: &App, row: Row) -> Option<Self> {
+    fn build(app: &App, pane: Pane, row: Row) -> Option<Self> {
         // Keep only the element. A row is never updated in place, so Leptos's state for updates is not needed.
-        let element = row.view(app).build().elements().pop()?.unchecked_into();
+        let element = row.view(app, pane).build().elements().pop()?.unchecked_into();
         Some(Self { row, element, continues: false })
     }
 
@@ -37,8 +37,8 @@ impl Entry {
 }
 
 /// Consecutive rows, from top to bottom.
-#[derive(Default)]
 pub(super) struct List {
+    pub(super) pane: Pane,
     pub(super) entries: Vec<Entry>,
     /// The row that had the focus when it was removed from the DOM, and that gets it back if it returns. This happens
     /// to the backlog's row while the next messages are fetched.
@@ -46,6 +46,10 @@ pub(super) struct List {
 }
 
 impl List {
+    pub(super) fn new(pane: Pane) -> Self {
+        Self { pane, entries: Vec::new(), lost_focus: None }
+    }
+
     /// Makes the rows with these `ids` the children of `parent`. If `has_changed` is true, the view model has changed,
     /// so existing rows are compared with it and rebuilt if necessary.
     ///
@@ -64,14 +68,14 @@ impl List {
         let awaited_row = self.lost_focus.take().filter(|_| fallback.is_same_node(focused.as_deref()));
         let mut old: HashMap<_, _> = mem::take(&mut self.entries).into_iter().map(|one| (one.id(), one)).collect();
         for &id in ids.iter().rev() {
-            let row = if has_changed || !old.contains_key(&id) { describe(app, id) } else { None };
+            let row = if has_changed || !old.contains_key(&id) { describe(app, self.pane, id) } else { None };
             if let (Some(entry), Some(row)) = (old.get_mut(&id), &row) {
                 entry.row.update_progress(row, &entry.element);
             }
             let kept = old.get(&id).map(|entry| &entry.row);
             if kept.is_some() && (!has_changed || kept == row.as_ref()) {
                 self.entries.extend(old.remove(&id));
-            } else if let Some(entry) = row.and_then(|row| Entry::build(app, row)) {
+            } else if let Some(entry) = row.and_then(|row| Entry::build(app, self.pane, row)) {
                 _ = parent.insert_before(&entry.element, self.entries.last().map(|next| next.element.as_ref()));
                 self.entries.push(entry);
             }

@@ -3,7 +3,7 @@
 use std::mem;
 use std::time::Duration;
 
-use client_core::app::chat::{Input, OpenChat, RowId};
+use client_core::app::chat::{Input, OpenChat, Pane, RowId};
 use client_core::app::describe::people;
 use client_core::app::files::Card;
 use client_core::app::{Action, App, Cmd, Msg, Screen};
@@ -33,6 +33,7 @@ const PAGE_SHARE: f64 = 0.875;
 #[derive(Clone, Copy)]
 pub(super) struct Log {
     ui: Ui,
+    pane: Pane,
     /// The scroll state, which is `None` until the DOM elements exist.
     scroller: StoredValue<Option<Scroller>, LocalStorage>,
     is_sync_requested: StoredValue<bool>,
@@ -70,9 +71,10 @@ impl Drop for SizeWatch {
 }
 
 impl Log {
-    pub(super) fn new(ui: Ui) -> Self {
+    pub(super) fn new(ui: Ui, pane: Pane) -> Self {
         Self {
             ui,
+            pane,
             scroller: StoredValue::new_local(None),
             is_sync_requested: StoredValue::new(false),
             is_clicked: StoredValue::new(false),
@@ -88,27 +90,28 @@ impl Log {
         Effect::new(move |_| {
             let viewport: HtmlElement = viewport.get()?.into();
             let content: HtmlElement = content.get()?.into();
-            self.scroller.set_value(Some(Scroller::new(viewport.clone(), content)));
+            self.scroller.set_value(Some(Scroller::new(self.pane, viewport.clone(), content)));
             SizeWatch::new(&viewport, move || self.sync(true))
         });
         widgets::effect(move || {
             ui.track();
             self.sync(true);
         });
-        ui.on_command(move |cmd| match cmd {
-            Cmd::ShowNewest => self.jump(Anchor::Newest),
-            Cmd::ShowNew => self.jump(ui.with(Anchor::first_new)),
-            &Cmd::Reveal(number) if self.is_visible(number) => {}
-            &Cmd::ShowMessage(number) | &Cmd::Reveal(number) => self.jump(Anchor::at(number)),
-            &Cmd::ShowAt(position) => self.jump(Anchor::Number(position)),
-            _ => {}
+        ui.on_command(move |cmd| match (self.pane, cmd) {
+            (Pane::Top, cmd) => self.handle_command(cmd),
+            (Pane::Beside, Cmd::Beside(cmd)) => self.handle_command(cmd),
+            (Pane::Beside, _) => {}
         });
-        gestures::attach(".log .line", move |target, gesture| self.handle_gesture(target, gesture));
-        let is_selecting = ui.memo(is_selecting);
-        let is_thread = ui.memo(|app| app.chat().is_some_and(|open| open.chat.thread().is_some()));
+        let (class, lines) = match self.pane {
+            Pane::Top => ("log", ".log .line"),
+            Pane::Beside => ("side-log", ".side-log .line"),
+        };
+        gestures::attach(lines, move |target, gesture| self.handle_gesture(target, gesture));
+        let is_selecting = ui.memo(move |app| app.chat_in(self.pane).is_some_and(|open| open.chat.selecting));
+        let is_thread = ui.memo(move |app| app.chat_in(self.pane).is_some_and(|open| open.chat.thread().is_some()));
         let log = html::div()
             .node_ref(viewport)
-            .class(move || if is_selecting.get() { "log selecting" } else { "log" })
+            .class(move || if is_selecting.get() { "log selecting" } else { class })
             .attr("data-is-thread", move || is_thread.get())
             .attr("role", "log")
             .attr("aria-live", "off")
@@ -123,6 +126,17 @@ impl Log {
         html::div().class("timeline").child(log).child(self.overlays()).into_any()
     }
 
+    fn handle_command(self, cmd: &Cmd) {
+        match *cmd {
+            Cmd::ShowNewest => self.jump(Anchor::Newest),
+            Cmd::ShowNew => self.jump(self.ui.with(Anchor::first_new)),
+            Cmd::Reveal(number) if self.is_visible(number) => {}
+            Cmd::ShowMessage(number) | Cmd::Reveal(number) => self.jump(Anchor::at(number)),
+            Cmd::ShowAt(position) => self.jump(Anchor::Number(position)),
+            _ => {}
+        }
+    }
+
     /// The buttons and texts that float over the messages. They are overlays so that the messages do not move when one
     /// appears.
     fn overlays(self) -> AnyView {
@@ -134,7 +148,7 @@ impl Log {
         });
         let offers = Memo::new(move |_| self.offers.get());
         let jump = move |class: &'static str, label, input: Input| {
-            html::div().class(class).child(icon_button(Icon::Down, label, move |_| ui.post(input.clone())))
+            html::div().class(class).child(icon_button(Icon::Down, label, move |_| self.post_addressed(input.clone())))
         };
         let newest = move || {
             let badge = move || unread.get().map(|count| widgets::text("badge", count));
@@ -142,6 +156,9 @@ impl Log {
         };
         let first_new =
             move || offers.get().first_new.then(|| jump("jump up", strings::JUMP_TO_FIRST_NEW.tr(), Input::FirstNew));
+        if self.pane == Pane::Beside {
+            return [show(first_new), show(newest)].into_any();
+        }
         let badge = ui.memo(|app| app.chat()?.first_mention().map(|(badge, _)| badge));
         let mention = move || {
             let jump = move |_| ui.post_from(|app| app.chat()?.first_mention().map(|(_, action)| action));
@@ -229,9 +246,17 @@ impl Log {
         self.with(|scroller, _| scroller.list.containing(element).map(Entry::id))?
     }
 
-    /// Posts the input that `input` returns for the open conversation, if any.
+    fn with_chat<T>(self, read: impl FnOnce(OpenChat<'_>) -> Option<T>) -> Option<T> {
+        self.ui.with(|app| read(app.chat_in(self.pane)?))
+    }
+
+    /// Posts the input that `input` returns for what this log shows, if any.
     fn post_for(self, input: impl FnOnce(OpenChat<'_>) -> Option<Input>) {
-        self.ui.post_from(|app| input(app.chat()?));
+        self.ui.post_from(|app| input(app.chat_in(self.pane)?));
+    }
+
+    fn post_addressed(self, input: Input) {
+        self.post_for(|chat| Some(chat.addressed(input)));
     }
 
     fn open_menu(self, id: RowId, at: (f64, f64)) {
@@ -240,7 +265,7 @@ impl Log {
                 _ = entry.element.toggle_attribute_with_force("data-has-menu", entry.id() == id);
             }
         });
-        if let Some(items) = self.ui.with_chat(|chat| Some(chat.row_menu(id))) {
+        if let Some(items) = self.with_chat(|chat| Some(chat.row_menu(id))) {
             menu::open(self.ui, at, items);
         }
     }
@@ -251,7 +276,7 @@ impl Log {
         let Some(id) = self.row_of(target).filter(|_| !is_taken && !self.ui.with(is_selecting)) else { return };
         match gesture {
             Gesture::LongPress(at) => self.open_context(target, id, at),
-            Gesture::Swiping(distance) if self.ui.with_chat(|chat| chat.reply(id)).is_some() => {
+            Gesture::Swiping(distance) if self.with_chat(|chat| chat.reply(id)).is_some() => {
                 swipe::move_row(target, distance);
             }
             Gesture::Swiping(_) => {}
@@ -277,7 +302,7 @@ impl Log {
         let ui = self.ui;
         let button = closest(&target, "[data-action]");
         let is_on_bubble = closest(&target, ".bubble").is_some() && closest(&target, "a, samira-player").is_none();
-        let is_refused = ui.with_chat(|chat| Some(chat.shown(id)?.is_refused())).unwrap_or(false);
+        let is_refused = self.with_chat(|chat| Some(chat.shown(id)?.is_refused())).unwrap_or(false);
         let card = |chat: OpenChat<'_>| chat.cards(id).into_iter().nth(attachment_at(&target));
         match (button.as_ref().and_then(|button| button.get_attribute("data-action")).as_deref(), id) {
             (Some(OPEN_MENU), _) => self.open_menu(id, menu::below_element(&button.unwrap_or(target))),
@@ -305,8 +330,8 @@ impl Log {
                 ui.post(Action::OpenUrl(url));
             }
             (Some(SHOW_QUOTED), _) => self.post_for(|chat| chat.show_quoted(id)),
-            (Some(VIEW_PICTURE), _) => ui.post_from(|app| card(app.chat()?)?.view()),
-            (Some(PRESS_FILE), _) => ui.post_from(|app| card(app.chat()?).map(Card::press)),
+            (Some(VIEW_PICTURE), _) => ui.post_from(|app| card(app.chat_in(self.pane)?)?.view()),
+            (Some(PRESS_FILE), _) => ui.post_from(|app| card(app.chat_in(self.pane)?).map(Card::press)),
             (Some(COPY_CODE), _) => {
                 // Look the block up first, because the new label removes the target from the page.
                 let start = closest(&target, ".codeblock").and_then(|block| block.get_attribute("data-start"));
@@ -314,11 +339,11 @@ impl Log {
                 self.post_for(|chat| chat.copy_code_block(id, start?.parse().ok()?));
             }
             (Some(REACT), RowId::Message(number)) if let Some(emoji) = emoji_at(&target) => {
-                let toggle = ui.with_chat(|chat| chat.toggle_reaction(id, &emoji));
+                let toggle = self.with_chat(|chat| chat.toggle_reaction(id, &emoji));
                 ui.post(toggle.unwrap_or_else(|| Screen::Reactors(number, emoji).into()));
             }
-            (_, RowId::Backlog) if closest(&target, "button").is_none() => {}
-            _ if let Some(expand) = ui.with_chat(|chat| chat.expand(id)) => {
+            (_, RowId::Backlog(_)) if closest(&target, "button").is_none() => {}
+            _ if let Some(expand) = self.with_chat(|chat| chat.expand(id)) => {
                 // A click with `detail() == 0` came from the keyboard. The next Enter must then work on the row that
                 // replaces this button.
                 if event.detail() == 0 {
@@ -360,11 +385,11 @@ impl Log {
             ("ArrowUp", _) => self.step(id, -1),
             ("ArrowDown", _) => self.step(id, 1),
             ("Home", _) => self.jump(Anchor::at(1)),
-            ("End", _) => ui.post(Input::Newest),
+            ("End", _) => self.post_addressed(Input::Newest),
             ("Delete" | "Backspace", _) if ui.with(is_selecting) => ui.post(Input::DeleteSelected),
             ("Delete" | "Backspace", Some((_, RowId::Message(number)))) => ui.post(Input::DeleteOne(number)),
             (" ", Some((_, RowId::Message(number)))) => ui.post(Input::Toggle(number)),
-            ("Enter" | " ", Some((_, RowId::Backlog))) => ui.post(Input::ShowBacklog),
+            ("Enter" | " ", Some((_, RowId::Backlog(index)))) => self.post_addressed(Input::ShowBacklog(index)),
             ("Enter" | "ContextMenu", Some((row, id))) => {
                 self.open_menu(id, menu::below_element(&row.query_selector(".bubble").ok().flatten().unwrap_or(row)));
             }
@@ -384,7 +409,7 @@ impl Log {
         self.ui.with(|app| match window().get_selection().ok().flatten() {
             _ if is_selecting(app) => Some(Input::CopySelected.into()),
             Some(text) if !text.is_collapsed() => None,
-            _ => app.chat()?.shown(focused?)?.text().map(|text| Action::Copy(text.into()).into()),
+            _ => app.chat_in(self.pane)?.shown(focused?)?.text().map(|text| Action::Copy(text.into()).into()),
         })
     }
 

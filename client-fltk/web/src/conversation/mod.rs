@@ -5,6 +5,7 @@
 //! describes and builds one row, [`list`] keeps rows in the DOM, [`scroller`] chooses the rows and the scroll position,
 //! and [`log`] handles the mouse, touch and keys.
 
+mod beside;
 mod calls;
 mod composer;
 mod emoji;
@@ -22,6 +23,7 @@ mod swipe;
 mod voice;
 
 use client_core::app::App;
+use client_core::app::chat::Pane;
 
 use crate::leptos::html;
 use crate::leptos::prelude::*;
@@ -34,7 +36,7 @@ use log::Log;
 
 /// View of whichever conversation is open. It stays mounted, and may be hidden with `display: none`.
 pub(crate) fn view(ui: Ui) -> AnyView {
-    let log = Log::new(ui);
+    let log = Log::new(ui, Pane::Top);
     let parts = [
         header::view(ui),
         calls::room_bar(ui),
@@ -44,7 +46,8 @@ pub(crate) fn view(ui: Ui) -> AnyView {
         footer::view(ui, Composer::new(ui, log)),
         announcer(ui),
     ];
-    html::section().class("conversation").attr("aria-label", strings::OPEN_CONVERSATION.tr()).child(parts).into_any()
+    let top = html::section().class("conversation").attr("aria-label", strings::OPEN_CONVERSATION.tr()).child(parts);
+    [beside::view(ui), top.into_any()].into_any()
 }
 
 /// Whether notices are shown above the composer. That is so if a conversation is open, and neither the panel nor the

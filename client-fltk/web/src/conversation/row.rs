@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use client_core::app::chat::{Replies, RowContent, RowId};
+use client_core::app::chat::{Pane, Replies, RowContent, RowId};
 use client_core::app::describe::{Avatar, messages};
 use client_core::app::{App, files};
 use client_core::format::{Block, BlockKind, Formatted, SpanKind, Style, link_target};
@@ -105,9 +105,9 @@ impl Sender {
     }
 }
 
-/// Describes a row of the open conversation; `None` if it does not exist.
-pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
-    let open = app.chat()?;
+/// Describes a row of a pane; `None` if it does not exist.
+pub(super) fn describe(app: &App, pane: Pane, id: RowId) -> Option<Row> {
+    let open = app.chat_in(pane)?;
     let chat = open.chat;
     let shown = open.shown(id)?;
     let is_in_room = app.model.room(chat.id).is_some();
@@ -115,7 +115,7 @@ pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
     let heading = open.heading(id, &shown, above.as_ref());
     let content = match &shown {
         RowContent::Gap => Content::Gap(open.gap_text()),
-        RowContent::Backlog => Content::Backlog(open.backlog_label()),
+        RowContent::Backlog => Content::Backlog(open.backlog_label(id)),
         RowContent::Notice(_, text) if open.expand(id).is_some() => Content::Collapsed(text.clone()),
         RowContent::Notice(_, text) => Content::Notice(text.clone()),
         RowContent::Message(..) | RowContent::Outgoing(..) => {
@@ -185,9 +185,9 @@ impl Row {
 
     /// Builds the row as a single element. Everything that depends on the row above, such as the date, is at its top,
     /// so that its bottom edge does not move when older history is inserted.
-    pub(super) fn view(&self, app: &App) -> AnyView {
+    pub(super) fn view(&self, app: &App, pane: Pane) -> AnyView {
         let (kind, mut line) = match &self.content {
-            Content::Bubble(bubble) => (bubble.class(), bubble.view(app, self.id)),
+            Content::Bubble(bubble) => (bubble.class(), bubble.view(app, pane, self.id)),
             Content::Notice(notice) => ("event", vec![text("caption", sanitize::plain(notice))]),
             Content::Collapsed(notice) => ("event collapsed", vec![text("caption", notice)]),
             Content::Gap(why) => ("gap", vec![text("caption", *why)]),
@@ -225,7 +225,7 @@ impl Bubble {
         }
     }
 
-    fn view(&self, app: &App, id: RowId) -> Vec<AnyView> {
+    fn view(&self, app: &App, pane: Pane, id: RowId) -> Vec<AnyView> {
         let mut parts = Vec::new();
         let mut meta = Vec::from_iter(self.edit_label.map(|label| text("edited", label)));
         meta.push(html::time().child(strings::clock(self.time_ms)).into_any());
@@ -256,7 +256,7 @@ impl Bubble {
                 [quote.sender.as_ref().map(|name| text("who", name)), Some(text("", sanitize::plain(&quote.text)))];
             action(SHOW_QUOTED, "quoted", lines.into_iter().flatten().collect())
         });
-        let body = self.call.map_or_else(|| self.text_view(app, id), calls::Entry::view);
+        let body = self.call.as_ref().map_or_else(|| self.text_view(app, pane, id), calls::Entry::view);
         let meta = html::span().class("meta").attr("dir", "ltr").attr("title", tooltip).child(meta);
         let cards = self.cards.iter().map(|(card, preview)| super::files::card(card, preview.as_ref()));
         let cards = (!self.cards.is_empty()).then(|| widgets::block("attachments", cards.collect()));
@@ -281,7 +281,7 @@ impl Bubble {
         parts
     }
 
-    fn text_view(&self, app: &App, id: RowId) -> AnyView {
+    fn text_view(&self, app: &App, pane: Pane, id: RowId) -> AnyView {
         let class = if self.is_shortened {
             "text shortened"
         } else if emoji::is_lone(&self.text) {
@@ -289,7 +289,7 @@ impl Bubble {
         } else {
             "text"
         };
-        let message = app.chat().and_then(|chat| chat.formatted(id)).unwrap_or_default();
+        let message = app.chat_in(pane).and_then(|chat| chat.formatted(id)).unwrap_or_default();
         widgets::block(class, formatted(&message, app.model.me()))
     }
 

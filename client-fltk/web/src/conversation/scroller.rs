@@ -9,7 +9,7 @@
 
 use std::ops::Range;
 
-use client_core::app::chat::{Chat, Input, RowId};
+use client_core::app::chat::{Chat, Input, OpenChat, Pane, RowId};
 use client_core::app::{App, Msg, Position};
 use client_core::model::LinkState;
 use web_sys::HtmlElement;
@@ -65,7 +65,7 @@ impl Anchor {
         let is_online = app.model.link.state == LinkState::Online;
         let reachable =
             |chat: &Chat| chat.new_from.filter(|&new| is_online || chat.needed_for(&app.model, new).is_none());
-        open_chat(app).and_then(reachable).map_or(Self::Newest, Self::at)
+        app.chat().map(|open| open.chat).and_then(reachable).map_or(Self::Newest, Self::at)
     }
 }
 
@@ -92,11 +92,11 @@ pub(super) struct Scroller {
 }
 
 impl Scroller {
-    pub(super) fn new(viewport: HtmlElement, content: HtmlElement) -> Self {
+    pub(super) fn new(pane: Pane, viewport: HtmlElement, content: HtmlElement) -> Self {
         Self {
             viewport,
             content,
-            list: List::default(),
+            list: List::new(pane),
             subject: None,
             anchor: Anchor::Newest,
             applied_at: None,
@@ -116,15 +116,17 @@ impl Scroller {
     /// have changed since the last call. Returns whether rows were added or removed, in which case the caller should
     /// call this again in the next frame.
     pub(super) fn sync(&mut self, app: &App, has_changed: bool) -> bool {
-        let subject = open_chat(app).map(|chat| (chat.id, chat.thread()));
+        let subject = self.chat(app).map(|chat| (chat.id, chat.thread()));
         if self.subject != subject {
             self.list.update(app, &self.content, &[], false, &self.viewport);
-            *self = Self { subject, ..Self::new(self.viewport.clone(), self.content.clone()) };
+            *self = Self { subject, ..Self::new(self.list.pane, self.viewport.clone(), self.content.clone()) };
             let kept =
-                open_chat(app).and_then(|chat| chat.target.map(Anchor::at).or(chat.position.get().map(Anchor::Number)));
-            self.jump(kept.unwrap_or_else(|| Anchor::first_new(app)));
+                self.chat(app).and_then(|chat| chat.target.map(Anchor::at).or(chat.position.get().map(Anchor::Number)));
+            // Beside its thread, a conversation stays where the user was.
+            let otherwise = || if self.list.pane == Pane::Top { Anchor::first_new(app) } else { Anchor::Newest };
+            self.jump(kept.unwrap_or_else(otherwise));
         }
-        let Some(chat) = open_chat(app) else { return false };
+        let Some(chat) = self.chat(app) else { return false };
         let size = (self.viewport.client_width(), self.viewport.client_height());
         if size.1 == 0 {
             // A hidden element cannot be measured, and may lose its scroll offset.
@@ -165,7 +167,7 @@ impl Scroller {
     /// Whether the first new message is above everything visible.
     pub(super) fn is_new_above(&self, app: &App) -> bool {
         let first = self.list.entries[self.visible()].iter().find_map(|entry| entry.id().number());
-        let first_new = open_chat(app).filter(|chat| chat.thread().is_none()).and_then(|chat| chat.new_from);
+        let first_new = self.chat(app).filter(|chat| chat.thread().is_none()).and_then(|chat| chat.new_from);
         first_new.zip(first).is_some_and(|(new, first)| new < first)
     }
 
@@ -182,7 +184,7 @@ impl Scroller {
     /// Anchors the first visible row that still exists, or else the nearest one.
     fn visible_anchor(&self, app: &App) -> Anchor {
         let (above, rest) = self.list.entries.split_at(self.visible().start);
-        let stays = |entry: &&Entry| is_fixed(entry.id()) && exists(app, entry.id());
+        let stays = |entry: &&Entry| is_fixed(entry.id()) && self.exists(app, entry.id());
         match rest.iter().chain(above.iter().rev()).find(stays) {
             Some(entry) => {
                 Anchor::Row(entry.id(), self.viewport.get_bounding_client_rect().bottom() - entry.rect().bottom())
@@ -190,7 +192,7 @@ impl Scroller {
             None => match rest.first().map(Entry::id) {
                 Some(RowId::Message(number)) => Anchor::at(number),
                 Some(RowId::Gap { after, .. }) => Anchor::at(after + 1),
-                Some(RowId::Backlog | RowId::Outgoing(_)) | None => Anchor::Newest,
+                Some(RowId::Backlog(_) | RowId::Outgoing(_)) | None => Anchor::Newest,
             },
         }
     }
@@ -207,7 +209,7 @@ impl Scroller {
     fn anchor_row(&self, app: &App, chat: &Chat) -> Option<RowId> {
         let row = match self.anchor {
             Anchor::Newest => None,
-            Anchor::Row(id, _) if exists(app, id) => Some(id),
+            Anchor::Row(id, _) if self.exists(app, id) => Some(id),
             // The row is gone: its message was deleted, or left the outbox, while the conversation was hidden.
             Anchor::Row(id, _) => id.number().and_then(|number| chat.at(&app.model, number)),
             Anchor::Number(position) => chat.at(&app.model, position.message),
@@ -242,7 +244,8 @@ impl Scroller {
             |&id: &RowId| id == middle || self.list.entries[visible.clone()].iter().any(|entry| entry.id() == id);
         let start = ids.iter().position(is_in_view).unwrap_or(0);
         let end = ids.iter().rposition(is_in_view).map_or(0, |last| last + 1);
-        ids[start - margin_rows(app, ids[..start].iter().rev())..end + margin_rows(app, ids[end..].iter())].to_vec()
+        let open = self.open(app);
+        ids[start - margin_rows(open, ids[..start].iter().rev())..end + margin_rows(open, ids[end..].iter())].to_vec()
     }
 
     fn apply_anchor(&mut self, app: &App, chat: &Chat) {
@@ -274,7 +277,8 @@ impl Scroller {
     /// Returns inputs that report what is in view, and that request missing messages and previews near it. The same
     /// input is never returned twice, because each one causes another turn.
     pub(super) fn poll_inputs(&mut self, app: &App) -> Vec<Msg> {
-        let Some(chat) = open_chat(app).filter(|_| self.viewport.client_height() > 0) else { return Vec::new() };
+        let Some(open) = self.open(app).filter(|_| self.viewport.client_height() > 0) else { return Vec::new() };
+        let chat = open.chat;
         let Some(found) = app.model.conversations.get(&chat.id) else { return Vec::new() };
         let mut inputs = Vec::new();
         let numbers = || self.list.ids().filter_map(RowId::number);
@@ -284,18 +288,18 @@ impl Scroller {
             && self.held != found.messages.len()
         {
             self.held = found.messages.len();
-            inputs.push(Msg::Viewing { first, last });
+            inputs.push(Msg::Viewing { pane: open.pane, first, last });
         }
         let seen = self.newest_seen().unwrap_or(0).min(chat.readable(found, app.model.me()));
         if app.device.has_focus && seen > self.seen.max(found.read(app.model.me())) {
             self.seen = seen;
-            inputs.push(Input::Seen(seen).into());
+            inputs.push(open.addressed(Input::Seen(seen)).into());
         }
         if chat.can_fetch() {
             inputs.extend(
                 self.missing_target(app, chat)
                     .or_else(|| self.gap_bound(app, chat))
-                    .map(|before| Input::Need { before }.into()),
+                    .map(|before| open.addressed(Input::Need { before }).into()),
             );
         }
         let Range { start, end } = self.visible();
@@ -325,14 +329,18 @@ impl Scroller {
             _ => None,
         })
     }
-}
 
-fn open_chat(app: &App) -> Option<&Chat> {
-    app.chat().map(|open| open.chat)
-}
+    fn open<'a>(&self, app: &'a App) -> Option<OpenChat<'a>> {
+        app.chat_in(self.list.pane)
+    }
 
-fn exists(app: &App, id: RowId) -> bool {
-    app.chat().is_some_and(|chat| chat.shown(id).is_some())
+    fn chat<'a>(&self, app: &'a App) -> Option<&'a Chat> {
+        self.open(app).map(|open| open.chat)
+    }
+
+    fn exists(&self, app: &App, id: RowId) -> bool {
+        self.open(app).is_some_and(|chat| chat.shown(id).is_some())
+    }
 }
 
 /// Whether a row keeps its place among the messages, so that it can be the anchor.
@@ -347,8 +355,7 @@ fn is_placeholder(id: RowId) -> bool {
 
 /// Counts how many rows begin within [`MARGIN_BYTES`] of text from the viewport. `outwards` yields the rows in order of
 /// their distance from the viewport.
-fn margin_rows<'r>(app: &App, outwards: impl Iterator<Item = &'r RowId>) -> usize {
-    let lengths =
-        outwards.map(|&id| app.chat().and_then(|chat| chat.shown(id)?.body()).map_or(0, |body| body.text.len()));
+fn margin_rows<'r>(open: Option<OpenChat<'_>>, outwards: impl Iterator<Item = &'r RowId>) -> usize {
+    let lengths = outwards.map(|&id| open.and_then(|chat| chat.shown(id)?.body()).map_or(0, |body| body.text.len()));
     lengths.scan(0, |sum, length| (std::mem::replace(sum, *sum + length) < MARGIN_BYTES).then_some(())).count()
 }

@@ -94,13 +94,14 @@ pub(crate) fn name(name: &str, is_bot: bool) -> AnyView {
 /// Picture of a person or room, `--avatar-size` wide. Screen readers skip it.
 pub(crate) fn avatar(avatar: &Avatar) -> AnyView {
     let (shape, content) = match avatar {
-        Avatar::Person { name, is_online, .. } => {
-            (if *is_online { "person online" } else { "person" }, shared::initial(name).into_any())
+        Avatar::Person { is_online, .. } => {
+            (if *is_online { "person online" } else { "person" }, avatar.letters().into_any())
         }
-        Avatar::Room { is_public, .. } => ("room", icon(if *is_public { Icon::Hash } else { Icon::Lock })),
+        Avatar::Room { .. } => ("room", avatar.letters().into_any()),
     };
     let picture = avatar.picture().map(|id| html::custom("samira-avatar").attr("data-id", id.to_string()).into_any());
-    let content = Vec::from_iter([content].into_iter().chain(picture));
+    let lock = matches!(avatar, Avatar::Room { is_public: false, .. }).then(|| icon(Icon::Lock));
+    let content = Vec::from_iter([content].into_iter().chain(picture).chain(lock));
     let colour = avatar.colour().map_or_else(|| "gone".to_owned(), |colour| format!("colour-{colour}"));
     html::span().class(format!("avatar {shape} {colour}")).attr("aria-hidden", "true").child(content).into_any()
 }

@@ -47,9 +47,11 @@ pub(crate) fn allows(command: &Command) -> bool {
         | Command::DismissAlarmEnd { .. }
         | Command::DismissWarning { .. }
         | Command::Draft { .. }
+        | Command::Fold(..)
         | Command::LogIn { .. }
         | Command::LogOut
         | Command::RemoveRoom { .. }
+        | Command::Replace { .. }
         | Command::Resend { .. }
         | Command::Reset { .. }
         | Command::Send { .. }

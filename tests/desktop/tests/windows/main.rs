@@ -5,6 +5,7 @@ mod admin;
 mod alarms;
 mod calls;
 mod conversations;
+mod everyday;
 mod formatting;
 mod integration;
 mod languages;

@@ -10,7 +10,7 @@ use crate::rooms::screenshot;
 use crate::window::{ONE, Two};
 
 #[test]
-fn thread_shows_only_its_messages_and_takes_replies() {
+fn thread_takes_replies_and_is_beside_its_conversation_if_there_is_space() {
     let reader = Reader::start();
     let screen = Screen::start(ONE);
     let mut two = Two::with(&["Who has the key?", "Lunch is at one"]);
@@ -31,7 +31,10 @@ fn thread_shows_only_its_messages_and_takes_replies() {
     window.press("shift+Tab");
     window.press("t");
     hear(&reader, "Thread, ");
-    wait_until("the thread", || shows("Who has the key?") && !shows("Lunch is at one"));
+    wait_until("both panes", || shows("Lunch is at one"));
+    screenshot(&window, "thread-beside");
+    window.resize(900, 700);
+    wait_until("the thread alone", || shows("Who has the key?") && !shows("Lunch is at one"));
     say(&window, "It is in my drawer");
     assert_eq!(two.received(4), "It is in my drawer");
     assert_eq!(two.bob.model.conversations[&two.conversation].messages[&4].details().references.reply_to, 1);

@@ -155,11 +155,19 @@ impl Formatted {
     /// keep their `~~`, because the text would otherwise say something that its writer did not.
     #[must_use]
     pub fn to_plain_text(&self) -> String {
+        self.to_plain_text_with("\n")
+    }
+
+    /// Like [`Formatted::to_plain_text`], but with `after_item` in place of the line break after an item of a list.
+    #[must_use]
+    pub fn to_plain_text_with(&self, after_item: &str) -> String {
         const STRIKE_MARK: &str = "~~";
         let mut plain = String::new();
         for (index, block) in self.blocks.iter().enumerate() {
-            if index > 0 {
-                plain.push('\n');
+            match index.checked_sub(1).map(|before| self.blocks[before].kind) {
+                Some(BlockKind::Item { .. }) => plain.push_str(after_item),
+                Some(_) => plain.push('\n'),
+                None => {}
             }
             let is_quote = block.kind == BlockKind::Quote;
             if is_quote {

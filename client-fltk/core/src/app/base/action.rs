@@ -155,7 +155,9 @@ pub enum Compose {
     EditWhenStored,
     /// Inserts a text at the caret.
     Insert(String),
-    /// Takes the unsent message with this outbox key back into the composer.
+    /// Begins to edit the queued message with this outbox key, which keeps its place.
+    EditUnsent(u64),
+    /// Takes the refused message with this outbox key back into the composer.
     Rewrite(u64),
     /// Sends the refused message with this outbox key again.
     Resend(u64),
@@ -166,6 +168,8 @@ pub enum Compose {
         /// Key of the file's content.
         content: u64,
     },
+    /// Cancels all files of the unsent message with this outbox key.
+    DetachAll(u64),
     /// Reorders the unsent messages, so that plain texts no longer wait for earlier files.
     SendTextsFirst,
     /// Moves what is in the composer to the conversation with this person, and opens that.

@@ -104,6 +104,8 @@ pub enum Cmd {
     Reveal(u64),
     /// Restores the scroll position at which the user left the conversation.
     ShowAt(Position),
+    /// One of the commands that scroll, for [`Pane::Beside`](crate::app::chat::Pane::Beside).
+    Beside(Box<Cmd>),
 }
 
 /// A notification of the system. A click on it opens its conversation.

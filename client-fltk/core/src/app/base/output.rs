@@ -6,6 +6,7 @@ use std::{io, mem};
 use super::action::Action;
 use super::cmd::{Cmd, RequestId};
 use crate::command::Command;
+use crate::model::{Target, Write};
 use crate::secret::Secret;
 
 /// The program's source of random codes and tokens.
@@ -30,6 +31,8 @@ pub(in crate::app) struct Output {
     actions: VecDeque<Action>,
     /// Requests in flight whose failure the user must learn of, even if the part that made them is gone.
     writes: BTreeSet<RequestId>,
+    /// The recipients of those that belong to a forward, which may have several.
+    forwards: BTreeMap<RequestId, Target>,
     /// What the requests among `cmds` do, as far as their senders have said so.
     purposes: BTreeMap<RequestId, String>,
     last_id: u64,
@@ -42,6 +45,7 @@ impl Output {
             cmds: Vec::new(),
             actions: VecDeque::new(),
             writes: BTreeSet::new(),
+            forwards: BTreeMap::new(),
             purposes: BTreeMap::new(),
             last_id: 0,
             secret_source,
@@ -51,6 +55,16 @@ impl Output {
     /// Adds work for the program.
     pub(in crate::app) fn push(&mut self, cmd: Cmd) {
         self.cmds.push(cmd);
+    }
+
+    /// Runs `update`, and addresses the commands with which it scrolls to the conversation beside a thread.
+    pub(in crate::app) fn beside(&mut self, update: impl FnOnce(&mut Self)) {
+        let before = self.cmds.len();
+        update(self);
+        for cmd in self.cmds.split_off(before) {
+            let scrolls = matches!(cmd, Cmd::ShowNew | Cmd::ShowNewest | Cmd::ShowMessage(_));
+            self.push(if scrolls { Cmd::Beside(Box::new(cmd)) } else { cmd });
+        }
     }
 
     /// Queues an action for the root. The root carries it out after the part has returned, and before the next input.
@@ -65,8 +79,13 @@ impl Output {
 
     /// Sends a command whose failure becomes a notice, unless a part claims the reply.
     pub(in crate::app) fn send(&mut self, command: Command) -> RequestId {
+        let recipient = match &command {
+            Command::Write(write @ Write::Send { to, .. }) if write.forwarding().is_some() => Some(to.clone()),
+            _ => None,
+        };
         let id = self.send_quietly(command);
         self.writes.insert(id);
+        self.forwards.extend(recipient.map(|to| (id, to)));
         id
     }
 
@@ -100,6 +119,11 @@ impl Output {
     /// Notes that a request was answered. Returns whether its failure has to be shown.
     pub(in crate::app) fn finish(&mut self, id: RequestId) -> bool {
         self.writes.remove(&id)
+    }
+
+    /// The recipient of an answered request, if it belongs to a forward.
+    pub(in crate::app) fn take_forward(&mut self, id: RequestId) -> Option<Target> {
+        self.forwards.remove(&id)
     }
 
     /// Drops the queued actions after a logout, and stops reporting failures of that login's writes.

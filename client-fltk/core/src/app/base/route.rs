@@ -145,6 +145,8 @@ pub enum Screen {
     Search(Scope),
     /// A list of messages.
     Messages(List),
+    /// The pictures and other files of the open conversation.
+    Files,
     /// Jump to a date.
     Date,
     /// The topic of the open room in full.
@@ -233,8 +235,6 @@ pub enum Scope {
 pub enum List {
     /// The pinned messages of the open conversation.
     Pinned,
-    /// The messages with attachments in the open conversation.
-    Files,
     /// The messages that mention the user, in all conversations.
     Mentions,
     /// The newest messages of a room that the user may join.
@@ -279,7 +279,8 @@ impl Screen {
         match self {
             Self::Search(scope) => *scope != Scope::Everywhere,
             Self::Messages(list) => !matches!(list, List::Mentions | List::Preview(_)),
-            Self::Date
+            Self::Files
+            | Self::Date
             | Self::Describe(..)
             | Self::Reactors(..)
             | Self::Forward(_)
@@ -359,7 +360,7 @@ const SCREENS: [(&str, Screen); 10] = [
     ("find", Screen::Search(Scope::Here)),
     ("mentions", Screen::Messages(List::Mentions)),
     ("pinned", Screen::Messages(List::Pinned)),
-    ("files", Screen::Messages(List::Files)),
+    ("files", Screen::Files),
 ];
 
 impl Route {

@@ -3,7 +3,7 @@
 use wire::limits::SIGNAL_TTL_MS;
 use wire::time::Millis;
 use wire::v2::Request;
-use wire::v2::call::{CALL_TEXT, EndCause, MISSED_CALL_TEXT, OwnedRelay, OwnedSignal, SignalKind};
+use wire::v2::call::{CALL_TEXT, CallOutcome, DECLINED_CALL_TEXT, EndCause, OwnedRelay, OwnedSignal, SignalKind};
 use wire::v2::code::Remedy;
 
 use super::handoff::{Goal, Handoff};
@@ -162,13 +162,13 @@ enum Purpose {
     MarkRead,
 }
 
-/// The message of a call. It is edited once it is stored and the call is missed, which may happen in either order.
+/// The message of a call. It is edited once it is stored and the call has ended, which may happen in either order.
 #[derive(Debug, Default)]
 struct CallMessage {
     endpoint: u64,
     /// Id of the conversation, and number of the message.
     stored: Option<(u64, u64)>,
-    is_missed: bool,
+    outcome: Option<CallOutcome>,
 }
 
 impl CallsPart {
@@ -357,11 +357,11 @@ impl CallsPart {
         self.messages.push_mut(CallMessage { endpoint, ..CallMessage::default() })
     }
 
-    /// Edits the messages of missed calls as soon as they are stored.
-    fn record_missed_calls(&mut self, out: &mut Output) {
+    /// Edits the messages of calls that have ended as soon as they are stored.
+    fn record_outcomes(&mut self, out: &mut Output) {
         self.messages.retain(|message| {
-            let Some((conversation, number)) = message.stored.filter(|_| message.is_missed) else { return true };
-            out.send_quietly(Command::edit(conversation, number, MISSED_CALL_TEXT, Vec::new()));
+            let Some(((conversation, number), outcome)) = message.stored.zip(message.outcome) else { return true };
+            out.send_quietly(Command::edit(conversation, number, &outcome.to_string(), Vec::new()));
             false
         });
     }
@@ -389,7 +389,7 @@ impl CallsPart {
             self.perform(output, cx, out);
         }
 
-        self.record_missed_calls(out);
+        self.record_outcomes(out);
         self.ended.take_if(|ended| !ended.is_failure() && now.since(ended.at) >= ENDED_SHOWN_MS);
         self.mark_handled_call_as_read(cx.model, out);
         self.handoff.take_if(|handoff| handoff.has_expired(cx.now_ms));
@@ -404,7 +404,7 @@ impl CallsPart {
         if let Some(Handled { conversation, .. }) = self.handled
             && model.unread(conversation) == 1
             && let Some(newest) = model.conversations.get(&conversation).and_then(Conversation::newest)
-            && *newest.text == *CALL_TEXT
+            && matches!(&*newest.text, CALL_TEXT | DECLINED_CALL_TEXT)
             && !self.requests.purposes().any(|purpose| matches!(purpose, Purpose::MarkRead))
         {
             self.requests.add(Command::MarkRead { conversation, upto: newest.number }, Purpose::MarkRead, out);
@@ -426,7 +426,7 @@ impl CallsPart {
                 let send = Command::Send { to: cx.model.target(conversation), text: CALL_TEXT.into() };
                 self.requests.add(send, Purpose::Announce(endpoint), out);
             }
-            call::Output::Missed { endpoint } => self.message_of(endpoint).is_missed = true,
+            call::Output::Outcome { endpoint, outcome } => self.message_of(endpoint).outcome = Some(outcome),
             call::Output::Ended { reason: EndReason::HungUp, .. } => self.ended = None,
             call::Output::Ended { conversation, reason } => {
                 self.ended = Some(Ended { conversation, reason, at: self.clock.now });

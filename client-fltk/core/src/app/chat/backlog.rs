@@ -1,7 +1,7 @@
 //! The view limit. In a direct conversation, missed messages are shown in batches of at most that size.
 //!
 //! One row with a button stands in for the remaining missed messages, the backlog. Messages that arrive while the
-//! conversation is open appear below that row.
+//! conversation is open appear below that row, and what is missed after those gets a row of its own.
 
 use wire::limits::VIEW_LIMIT_MAX;
 

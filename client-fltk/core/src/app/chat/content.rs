@@ -14,8 +14,9 @@ pub enum RowId {
         /// Number after the last one that is missing.
         before: u64,
     },
-    /// The button for the missed messages that the view limit holds back.
-    Backlog,
+    /// The button for the missed messages that the view limit holds back. Each outage can leave such a row, so it has its
+    /// index among them.
+    Backlog(usize),
     /// Pending message, by its key.
     Outgoing(u64),
 }
@@ -25,7 +26,7 @@ impl RowId {
     pub fn number(self) -> Option<u64> {
         match self {
             Self::Message(number) => Some(number),
-            Self::Gap { .. } | Self::Backlog | Self::Outgoing(_) => None,
+            Self::Gap { .. } | Self::Backlog(_) | Self::Outgoing(_) => None,
         }
     }
 

@@ -33,7 +33,7 @@ impl OpenChat<'_> {
             RowId::Message(number) => {
                 messages::find(model, self.id(), number).is_some_and(|found| found.notice.is_some())
             }
-            RowId::Outgoing(_) | RowId::Gap { .. } | RowId::Backlog => false,
+            RowId::Outgoing(_) | RowId::Gap { .. } | RowId::Backlog(_) => false,
         };
         let upwards = iter::successors(self.chat.last(model), |&row_id| self.chat.above(model, row_id));
         let rows = Vec::from_iter(upwards.take(NOTICES_MAX + 1));

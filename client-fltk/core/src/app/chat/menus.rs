@@ -9,7 +9,7 @@ use crate::app::{files, strings};
 use crate::command::Command;
 use crate::format::{BlockKind, Formatted};
 use crate::icon::Icon;
-use crate::model::{Message, Outgoing, Role, WriteState, is_orphaned, is_provisional};
+use crate::model::{Forwarding, Message, Outgoing, PendingChange, Role, WriteState, is_orphaned, is_provisional};
 
 type Menu = base::Menu<Input>;
 type Item = base::MenuItem<Input>;
@@ -92,7 +92,7 @@ impl OpenChat<'_> {
         vec![
             Item::new(Icon::Search, strings::SEARCH_HERE.tr(), Screen::Search(Scope::Here)).with_shortcut('f'),
             Item::new(Icon::Pin, strings::PINNED_MESSAGES.tr(), Screen::Messages(List::Pinned)),
-            Item::new(Icon::Image, strings::FILES.tr(), Screen::Messages(List::Files)),
+            Item::new(Icon::Image, strings::FILES.tr(), Screen::Files),
         ]
     }
 
@@ -191,7 +191,7 @@ impl OpenChat<'_> {
             Some(RowContent::Gap | RowContent::Backlog) | None => Menu::of_groups([]),
         };
         let other_reaction = optional(Icon::Plus, strings::REACT_ITEM.tr(), self.react(row_id));
-        let subject = self.message(row_id).map(messages::excerpt_of);
+        let subject = self.message(row_id).map(|message| messages::excerpt_of(self.cx.model, message));
         Menu { subject, reactions: self.quick_reactions(row_id), other_reaction, ..menu }
     }
 
@@ -211,10 +211,27 @@ impl OpenChat<'_> {
         let for_each_file = for_files.rare.into_iter().map(base::MenuItem::convert).collect();
         let more = [self.marking_items(row_id), for_each_file, self.detail_items(row_id), self.sender_items(message)];
 
-        let may_delete = rooms::may_delete(self.cx.model, self.id(), message);
+        let model = self.cx.model;
+        let may_delete =
+            rooms::may_delete(model, self.id(), message) && !model.is_being_deleted(self.id(), message.number);
         let delete = may_delete.then_some(Input::DeleteOne(message.number));
         let destructive = group([optional(Icon::Trash, strings::DELETE_FOR_EVERYBODY_ITEM.tr(), delete)]);
-        Menu::new([answering, copying_and_files.collect()], more, destructive)
+        Menu::new([self.cancel_items(message.number), answering, copying_and_files.collect()], more, destructive)
+    }
+
+    /// An item for each change of a message that still waits in the outbox.
+    fn cancel_items(self, number: u64) -> Vec<Item> {
+        let queued = self.cx.model.pending_changes(self.id(), number).filter(|(_, it)| it.state == WriteState::Queued);
+        let item = |(change, outgoing): (PendingChange, &Outgoing)| {
+            let label = match change {
+                PendingChange::Edit => strings::CANCEL_EDIT,
+                PendingChange::Pin => strings::CANCEL_PIN,
+                PendingChange::Unpin => strings::CANCEL_UNPIN,
+                PendingChange::Deletion => strings::CANCEL_DELETION,
+            };
+            Item::new(Icon::Close, label.tr(), Action::Send(Command::Discard { key: outgoing.key }))
+        };
+        queued.map(item).collect()
     }
 
     fn copy_text(self, row_id: RowId) -> Option<Item> {
@@ -271,10 +288,13 @@ impl OpenChat<'_> {
         let is_local = is_refused || outgoing.state == WriteState::Queued;
         // In a read-only conversation, the text would disappear into a composer that is hidden.
         let may_rewrite = is_local && self.why_read_only().is_none();
-        let is_text = self.attachments(row_id).is_empty() && self.call_entry(row_id).is_none();
+        let is_forward = matches!(outgoing.write.forwarding(), Some(Forwarding::Copy { .. }));
+        let is_text = self.attachments(row_id).is_empty() && self.call_entry(row_id).is_none() && !is_forward;
+        // A refused message has lost its place among the others.
+        let edit = if is_refused { Compose::Rewrite(key) } else { Compose::EditUnsent(key) };
         let mut items = group([
             optional(Icon::Retry, strings::RESEND.tr(), (may_rewrite && is_refused).then_some(Compose::Resend(key))),
-            optional(Icon::Edit, strings::EDIT_UNSENT.tr(), (may_rewrite && is_text).then_some(Compose::Rewrite(key))),
+            optional(Icon::Edit, strings::EDIT_UNSENT.tr(), (may_rewrite && is_text).then_some(edit)),
             self.copy_text(row_id),
             optional(Icon::Code, strings::COPY_CODE_ITEM.tr(), self.copy_code(row_id)),
         ]);

@@ -1,5 +1,7 @@
 //! What is shown with a message beside its text, and what can be done with it.
 
+use std::iter;
+
 use super::content::{RowContent, RowId};
 use super::open::OpenChat;
 use super::state::Input;
@@ -67,7 +69,8 @@ impl<'a> OpenChat<'a> {
         let above_ms = match above {
             // The backlog has no time, and the day that is named above it goes on below it.
             Some(RowContent::Backlog) => {
-                self.chat.above(self.cx.model, RowId::Backlog).and_then(|row_id| self.shown(row_id)?.time_ms())
+                let above = |row_id| self.chat.above(self.cx.model, row_id);
+                above(row_id).and_then(above).and_then(|row_id| self.shown(row_id)?.time_ms())
             }
             _ => above.and_then(RowContent::time_ms),
         };
@@ -176,9 +179,19 @@ impl<'a> OpenChat<'a> {
         (messages::find(self.cx.model, self.id(), number)?.details().edited_ms != 0).then_some(strings::EDITED.tr())
     }
 
-    /// Line at the top of a message that is forwarded or pinned.
+    /// Line at the top of a message that is forwarded or pinned, or that is about to be pinned or deleted.
     pub fn label(self, row_id: RowId) -> Option<&'static str> {
-        let details = messages::find(self.cx.model, self.id(), row_id.number()?)?.details();
+        let model = self.cx.model;
+        let Some(number) = row_id.number() else {
+            return self.shown(row_id)?.references()?.forwarded.then_some(strings::FORWARDED.tr());
+        };
+        if model.is_being_deleted(self.id(), number) {
+            return Some(strings::WILL_BE_DELETED.tr());
+        }
+        if let Some(pinned) = model.pending_pin(self.id(), number) {
+            return Some(if pinned { strings::WILL_BE_PINNED.tr() } else { strings::WILL_BE_UNPINNED.tr() });
+        }
+        let details = messages::find(model, self.id(), number)?.details();
         match (details.references.forwarded, details.pinned) {
             (true, true) => Some(strings::FORWARDED_AND_PINNED.tr()),
             (true, false) => Some(strings::FORWARDED.tr()),
@@ -187,12 +200,14 @@ impl<'a> OpenChat<'a> {
         }
     }
 
-    /// The line below a row that has replies, for which [`OpenChat::show_thread`] gives the input. A thread has none.
+    /// The line below the first message of a thread, for which [`OpenChat::show_thread`] gives the input. In the thread itself
+    /// there is none.
     pub fn replies(self, row_id: RowId) -> Option<Replies> {
-        let original = self.stored(row_id).filter(|it| it.details().replies > 0 && self.chat.thread.is_none())?;
+        let begins_thread = |it: &&Message| it.details().replies > 0 && it.details().first_of_thread().is_none();
+        let original = self.stored(row_id).filter(|it| begins_thread(it) && self.chat.thread.is_none())?;
         let later = self.conversation()?.messages.range(original.number + 1..).take(REPLIERS_SEARCHED_MAX);
         let mut repliers = Vec::new();
-        for (_, message) in later.filter(|(_, message)| message.details().references.reply_to == original.number) {
+        for (_, message) in later.filter(|(_, message)| message.details().first_of_thread() == Some(original.number)) {
             let is_new = !repliers.contains(&message.sender) && !self.cx.model.is_collapsed(self.id(), message);
             if is_new && repliers.len() < REPLIERS_MAX {
                 repliers.push(message.sender);
@@ -203,26 +218,29 @@ impl<'a> OpenChat<'a> {
         Some(Replies { label: strings::reply_count(original.details().replies), avatars })
     }
 
-    /// The input that shows the thread of a row: its own if it has replies, or else that of the message which it answers.
-    /// `None` if it is in no thread, or one is shown already.
+    /// The input that shows the whole thread of a row. `None` if it is in no thread, or one is shown already.
     pub fn show_thread(self, row_id: RowId) -> Option<Input> {
         let message = self.stored(row_id).filter(|_| self.chat.thread.is_none())?;
-        let parent = || self.stored(RowId::Message(message.details().references.reply_to));
-        let root = if message.details().replies > 0 { message } else { parent()? };
-        Some(Destination::Thread(root.number).into())
+        let found = self.conversation()?;
+        let first_of = |number: &u64| found.messages.get(number)?.details().first_of_thread().filter(|it| it < number);
+        let root = iter::successors(Some(message.number), first_of).last()?;
+        let is_thread = root != message.number || message.details().replies > 0;
+        (is_thread && root > found.cleared).then(|| Destination::Thread(root).into())
     }
 
     /// The input that shows the rest of a long message, of which views show [`SHORTENED_LINES`] until then.
     pub fn show_more(self, row_id: RowId) -> Option<Input> {
         let number = row_id.number().filter(|number| !self.chat.expanded.contains(number))?;
-        end_of_long_beginning(self.shown(row_id)?.body()?.text).map(|_| Input::Expand(number))
+        end_of_long_beginning(self.shown(row_id)?.body()?.text).map(|_| self.addressed(Input::Expand(number)))
     }
 
     /// The input for a press on a row that hides something: a collapsed message of a blocked user, or the backlog.
     pub fn expand(self, row_id: RowId) -> Option<Input> {
         match row_id {
-            RowId::Backlog => Some(Input::ShowBacklog),
-            RowId::Message(number) => self.chat.is_collapsed(self.cx.model, number).then_some(Input::Expand(number)),
+            RowId::Backlog(index) => Some(self.addressed(Input::ShowBacklog(index))),
+            RowId::Message(number) => {
+                self.chat.is_collapsed(self.cx.model, number).then(|| self.addressed(Input::Expand(number)))
+            }
             RowId::Gap { .. } | RowId::Outgoing(_) => None,
         }
     }
@@ -291,7 +309,7 @@ impl<'a> OpenChat<'a> {
     pub(super) fn toggle_pin(self, row_id: RowId) -> Option<(&'static str, Input)> {
         let may_pin = rooms::may_write(self.cx.model, self.id()) && self.room().is_none_or(|it| it.may_address_all());
         let message = self.stored(row_id).filter(|_| may_pin)?;
-        let is_pinned = message.details().pinned;
+        let is_pinned = self.cx.model.pending_pin(self.id(), message.number).unwrap_or(message.details().pinned);
         let label = if is_pinned { strings::UNPIN_MESSAGE.tr() } else { strings::PIN_MESSAGE.tr() };
         Some((label, Action::Send(Command::pin_message(self.id(), message.number, !is_pinned)).into()))
     }

@@ -6,7 +6,8 @@
 //! * `state`: the state, its inputs and its requests.
 //! * `rows`: which rows there are, in which order. `content` says what each holds.
 //! * `backlog`: the missed messages that the view limit holds back.
-//! * `thread`: one message and its replies, which replace the other rows while they are shown.
+//! * `thread`: one message and everything below it. An open thread is a second [`Chat`], which covers the conversation or
+//!   stands beside it.
 //! * `pin`: fetches the newest pinned message. `pin_bar` describes the bar that shows it.
 //! * `empty`: what is shown while the conversation has no messages.
 //! * `open`: the read-only handle through which views describe the conversation. `message` and `menus` add to it.
@@ -26,6 +27,6 @@ mod thread;
 pub use content::{MessageBody, RowContent, RowId};
 pub use empty::EmptyState;
 pub use message::{Heading, Replies, SHORTENED_LINES};
-pub use open::OpenChat;
+pub use open::{OpenChat, Pane};
 pub use pin_bar::PinBar;
 pub use state::{Chat, Input, PAGE};

@@ -5,7 +5,7 @@ use wire::v2::notify::NotifyLevel;
 
 use super::backlog::view_limit;
 use super::content::{RowContent, RowId};
-use super::state::{Chat, MissingQuote};
+use super::state::{Chat, Input, MissingQuote};
 use super::thread::Progress;
 use crate::app::base::{Action, Destination, Question, Screen};
 use crate::app::composer::Composer;
@@ -18,6 +18,16 @@ use crate::format::Formatted;
 use crate::model::{Composing, Conversation, Exposure, ReadOnly, Role, Room, RoomSettings, WriteState};
 use crate::sanitize::isolated;
 
+/// One of the places in which a window shows messages.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Pane {
+    /// The thread if one is open, and otherwise the conversation. The composer belongs to it.
+    #[default]
+    Top,
+    /// The conversation beside its thread, in a wide window.
+    Beside,
+}
+
 /// The open conversation with its composer, and everything that is needed to describe them.
 #[derive(Debug, Clone, Copy)]
 pub struct OpenChat<'a> {
@@ -27,12 +37,27 @@ pub struct OpenChat<'a> {
     pub composer: &'a Composer,
     /// The model and the time.
     pub cx: Context<'a>,
+    /// Where it is shown.
+    pub pane: Pane,
 }
 
 impl<'a> OpenChat<'a> {
     /// Id of the conversation.
     pub fn id(self) -> u64 {
         self.chat.id
+    }
+
+    /// Addresses an input about scrolling or reading to this pane. Inputs about one message need no address.
+    pub fn addressed(self, input: Input) -> Input {
+        match self.pane {
+            Pane::Top => input,
+            Pane::Beside => Input::Beside(Box::new(input)),
+        }
+    }
+
+    /// Label and action of the button in place of the composer, in [`Pane::Beside`].
+    pub fn leave_thread(self) -> (String, Destination) {
+        (strings::placeholder_for(&self.title()), Destination::Conversation(self.id()))
     }
 
     pub(super) fn conversation(self) -> Option<&'a Conversation> {
@@ -72,6 +97,7 @@ impl<'a> OpenChat<'a> {
         let model = self.cx.model;
         if let Some(thread) = &self.chat.thread {
             let progress = match thread.progress() {
+                Progress::Complete if thread.has_lost_root() => strings::FIRST_MESSAGE_DELETED.tr(),
                 Progress::Complete => "",
                 Progress::Loading => strings::LOADING.tr(),
                 Progress::Offline => strings::REPLIES_MISSING.tr(),
@@ -144,8 +170,11 @@ impl<'a> OpenChat<'a> {
     }
 
     /// Label of the button in [`RowId::Backlog`]: `Show 3 more (7 waiting)`. Empty if there is no such row.
-    pub fn backlog_label(self) -> String {
-        let (Some(backlog), Some(found)) = (self.chat.backlog, self.conversation()) else { return String::new() };
+    pub fn backlog_label(self, row_id: RowId) -> String {
+        let RowId::Backlog(index) = row_id else { return String::new() };
+        let (Some(backlog), Some(found)) = (self.chat.backlogs.get(index), self.conversation()) else {
+            return String::new();
+        };
         let waiting = backlog.count(self.cx.model, found);
         let step = view_limit(self.cx.model, found).map_or(waiting, |limit| limit.min(waiting));
         strings::show_backlog(&step, &waiting)
@@ -155,7 +184,7 @@ impl<'a> OpenChat<'a> {
     pub fn newest_message(self) -> Option<String> {
         let model = self.cx.model;
         let newest = self.conversation()?.newest()?;
-        let is_held_back = self.chat.backlog.is_some_and(|backlog| backlog.contains(newest.number));
+        let is_held_back = self.chat.backlog_with(newest.number).is_some();
         if newest.sender == model.me() || !model.may_reach(newest.sender, Exposure::Alert) || is_held_back {
             return None;
         }
@@ -192,6 +221,10 @@ impl<'a> OpenChat<'a> {
                 Some((sender.map_or_else(|| strings::REPLY.to_string(), |name| strings::replying_to(&name)), text))
             }
             Composing::Edit(number, _) => Some((strings::EDITING.to_string(), self.quote_of(number).text)),
+            Composing::EditUnsent(key, _) => {
+                let text = self.shown(RowId::Outgoing(key)).and_then(|content| content.text()).unwrap_or_default();
+                Some((strings::EDITING.to_string(), messages::excerpt(&text)))
+            }
         }
     }
 

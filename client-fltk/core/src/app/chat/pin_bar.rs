@@ -25,6 +25,6 @@ impl OpenChat<'_> {
             |message: &&Message| message.number > found.cleared && !self.cx.model.is_collapsed(self.id(), message);
         let newest = in_memory.chain(searched).filter(is_visible).max_by_key(|message| message.number)?;
         let jump = Destination::Message { conversation: self.id(), number: newest.number };
-        Some(PinBar { text: messages::excerpt_of(newest), jump: jump.into() })
+        Some(PinBar { text: messages::excerpt_of(self.cx.model, newest), jump: jump.into() })
     }
 }

@@ -18,7 +18,7 @@ impl Chat {
                 model.outbox.get(&key).map(|it| RowContent::Outgoing(it, model.outgoing_delivery(it)))
             }
             RowId::Gap { .. } => Some(RowContent::Gap),
-            RowId::Backlog => self.backlog.map(|_| RowContent::Backlog),
+            RowId::Backlog(index) => self.backlogs.get(index).map(|_| RowContent::Backlog),
         }
     }
 
@@ -60,7 +60,7 @@ impl Chat {
                 None => self.above_number(found?, found?.last_number + 1),
             },
             RowId::Message(number) => self.above_number(found?, number),
-            RowId::Backlog => self.above_number(found?, self.backlog?.first),
+            RowId::Backlog(index) => self.above_number(found?, self.backlogs.get(index)?.first),
             RowId::Gap { after, .. } => {
                 let found = found?;
                 if after <= found.cleared { None } else { self.above_number(found, after + 1) }
@@ -81,7 +81,9 @@ impl Chat {
         match row_id {
             RowId::Outgoing(key) => outgoing(Some(key)),
             RowId::Message(number) => self.below_number(found?, number).or_else(|| outgoing(None)),
-            RowId::Backlog => self.below_number(found?, self.backlog?.last).or_else(|| outgoing(None)),
+            RowId::Backlog(index) => {
+                self.below_number(found?, self.backlogs.get(index)?.last).or_else(|| outgoing(None))
+            }
             RowId::Gap { before, .. } => {
                 let found = found?;
                 let next = (before <= found.last_number).then(|| self.below_number(found, before - 1)).flatten();
@@ -149,23 +151,28 @@ impl Chat {
         first.saturating_add(PAGE).min(self.end_of_section(found, first))
     }
 
-    /// The number after the last of the rows that follow `number` without the backlog in between.
+    /// The number after the last of the rows that follow `number` without a backlog in between.
     fn end_of_section(&self, found: &Conversation, number: u64) -> u64 {
-        self.backlog.filter(|backlog| number < backlog.first).map_or(found.last_number + 1, |backlog| backlog.first)
+        self.backlogs.iter().map(|backlog| backlog.first).find(|&first| number < first).unwrap_or(found.last_number + 1)
+    }
+
+    /// The row of the backlog that holds back the message with this number.
+    pub(super) fn backlog_with(&self, number: u64) -> Option<RowId> {
+        self.backlogs.iter().position(|backlog| backlog.contains(number)).map(RowId::Backlog)
     }
 
     /// The row before the message `number`, which need not exist.
     fn above_number(&self, found: &Conversation, number: u64) -> Option<RowId> {
-        if self.backlog.is_some_and(|backlog| backlog.contains(number.saturating_sub(1))) {
-            return Some(RowId::Backlog);
+        if let Some(backlog) = self.backlog_with(number.saturating_sub(1)) {
+            return Some(backlog);
         }
-        let backlog_above = self.backlog.filter(|backlog| backlog.last < number);
-        let floor = backlog_above.map_or(found.cleared, |backlog| backlog.last);
+        let backlog_above = self.backlogs.iter().rposition(|backlog| backlog.last < number);
+        let floor = backlog_above.map_or(found.cleared, |index| self.backlogs[index].last);
         let in_section = found.messages.range(..number).rev().take_while(|&(&above, _)| above > floor);
         let shown = in_section.filter(|(_, message)| !message.deleted).map(|(&above, _)| above).next();
         let after = shown.unwrap_or(floor);
         if self.loaded.covers(after + 1, number - 1) {
-            return shown.map(RowId::Message).or(backlog_above.map(|_| RowId::Backlog));
+            return shown.map(RowId::Message).or(backlog_above.map(RowId::Backlog));
         }
         // Messages at the end of the gap that are known to be deleted need not be fetched.
         let end = self.loaded.iter().find(|&(first, last)| first < number && number - 1 <= last);
@@ -174,15 +181,15 @@ impl Chat {
 
     /// The row after the message `number`, which need not exist. Pending messages do not count.
     fn below_number(&self, found: &Conversation, number: u64) -> Option<RowId> {
-        if self.backlog.is_some_and(|backlog| backlog.contains(number + 1)) {
-            return Some(RowId::Backlog);
+        if let Some(backlog) = self.backlog_with(number + 1) {
+            return Some(backlog);
         }
         let end = self.end_of_section(found, number);
         let in_section = found.messages.range(number + 1..).take_while(|&(&below, _)| below < end);
         let shown = in_section.filter(|(_, message)| !message.deleted).map(|(&below, _)| below).next();
         let before = shown.unwrap_or(end);
         if self.loaded.covers(number + 1, before - 1) {
-            return shown.map(RowId::Message).or((end <= found.last_number).then_some(RowId::Backlog));
+            return shown.map(RowId::Message).or_else(|| self.backlog_with(end));
         }
         Some(RowId::Gap { after: number, before })
     }

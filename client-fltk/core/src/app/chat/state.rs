@@ -7,7 +7,7 @@ use wire::limits::ITEMS_PER_REQUEST_MAX;
 use wire::v2::request;
 
 use super::backlog::Backlog;
-use super::content::RowContent;
+use super::content::{RowContent, RowId};
 use super::pin::NewestPin;
 use super::thread::Thread;
 use crate::app::base::{Action, Cmd, Outcome, Output, Place, Position, Question, Reply, Request, Requests, Screen};
@@ -57,10 +57,13 @@ pub struct Chat {
     /// Scroll position; `None` at the newest message. Views write it directly, because an input for each frame would
     /// recompute the whole window.
     pub position: Cell<Option<Position>>,
-    pub(super) backlog: Option<Backlog>,
-    /// While this is set, the rows are only those of the thread.
+    /// What the view limit holds back, in ascending order.
+    pub(super) backlogs: Vec<Backlog>,
+    /// If this is set, the rows are only those of the thread.
     pub(super) thread: Option<Thread>,
     pub(super) pin: NewestPin,
+    /// The numbers of the first and the last message in or near the viewport, as far as a view has reported them.
+    viewport: Option<(u64, u64)>,
     /// Set until the device has finished its sync, at the start or after an outage: the first message number of the
     /// newest batch that the view limit has let through. Messages that this sync brings count as missed, and not as
     /// live.
@@ -96,8 +99,8 @@ pub enum Input {
         /// Number below which they are needed.
         before: u64,
     },
-    /// Shows the next batch of the messages that the view limit holds back.
-    ShowBacklog,
+    /// Shows the next batch of the messages that the view limit holds back, in the [`RowId::Backlog`] with this index.
+    ShowBacklog(usize),
     /// Shows all of the long or collapsed message with this number.
     Expand(u64),
     /// Scrolls to the newest message, whatever is unread before it.
@@ -118,6 +121,8 @@ pub enum Input {
     DeleteOne(u64),
     /// Something that goes beyond the conversation, from one of its menus or buttons.
     Act(Action),
+    /// An input of the conversation that is shown beside its thread; see [`OpenChat::addressed`](super::OpenChat::addressed).
+    Beside(Box<Input>),
 }
 
 impl<T: Into<Action>> From<T> for Input {
@@ -134,7 +139,7 @@ impl Chat {
             chat.new_count = found.unread(model.me());
             chat.new_from = first_unread(found, model.me());
             let unread_from = found.read(model.me()).max(found.cleared) + 1;
-            chat.backlog = Backlog::after_one_step(unread_from, found.last_number, model, found);
+            chat.backlogs.extend(Backlog::after_one_step(unread_from, found.last_number, model, found));
             chat.catching_up_from = (!model.synced).then_some(unread_from);
         }
         if let Some(marked) = conversations::marked_unread(model, id)
@@ -151,6 +156,9 @@ impl Chat {
     /// Asks for the newest pin, and for the members of a room, whose names tell which display names could be mistaken. For a
     /// provisional conversation it asks for the id.
     fn ask_cluster(&mut self, model: &Model, out: &mut Output) {
+        if self.thread.is_some() {
+            return;
+        }
         self.pin.fetch(self.id, model, out);
         if rooms::joined(model, self.id).is_some() {
             let members = request::Members { conversation: self.id, ..Default::default() };
@@ -161,39 +169,29 @@ impl Chat {
         }
     }
 
-    /// The conversation, with the message to which the user has last jumped. A thread is an overlay of that place, so a
-    /// jump inside it makes no entry in a browser's history.
+    /// The conversation, with the message to which the user has last jumped.
     pub(in crate::app) fn place(&self) -> Place {
-        let message = self.thread.as_ref().map_or(self.target, |thread| thread.target_before);
-        Place { conversation: self.id, message }
+        Place { conversation: self.id, message: self.target }
     }
 
-    /// Number of the original message, while its thread is shown in place of the conversation.
+    /// Number of the first message, if this shows a thread.
     pub fn thread(&self) -> Option<u64> {
         self.thread.as_ref().map(|thread| thread.root)
     }
 
-    /// The scroll position in the conversation itself, even while a thread is shown.
-    pub(in crate::app) fn position_outside_thread(&self) -> Option<Position> {
-        self.thread.as_ref().map_or(self.position.get(), |thread| thread.position_before)
-    }
-
-    /// Shows the thread of the message with the number `root`, from its beginning.
-    pub(in crate::app) fn open_thread(&mut self, root: u64, model: &Model, out: &mut Output) {
-        self.thread = Some(Thread::new(root, self.position_outside_thread(), self.place().message));
-        self.target = None;
-        self.end_selection();
-        self.refresh(model, out);
-        out.push(Cmd::ShowMessage(root));
-    }
-
-    /// Returns from a thread to where the user was in the conversation.
-    pub(in crate::app) fn close_thread(&mut self, out: &mut Output) {
-        let Some(thread) = self.thread.take() else { return };
-        self.target = thread.target_before;
-        self.end_selection();
-        self.position.set(thread.position_before);
-        out.push(thread.position_before.map_or(Cmd::ShowNewest, Cmd::ShowAt));
+    /// Creates the state of the thread that begins with the message `root` of this conversation.
+    pub(in crate::app) fn open_thread(&self, root: u64, model: &Model, out: &mut Output) -> Self {
+        let mut chat = Self {
+            id: self.id,
+            loaded: self.loaded.clone(),
+            expanded: self.expanded.clone(),
+            backlogs: self.backlogs.clone(),
+            catching_up_from: self.catching_up_from,
+            thread: Some(Thread::new(root)),
+            ..Self::default()
+        };
+        chat.refresh(model, out);
+        chat
     }
 
     /// Whether a thread is shown that has no message any more, or whose original was cleared and so takes no replies.
@@ -203,7 +201,7 @@ impl Chat {
     }
 
     /// Whether the message with this number is in the thread that is shown.
-    pub(in crate::app) fn is_in_thread(&self, number: u64) -> bool {
+    pub fn is_in_thread(&self, number: u64) -> bool {
         self.thread.as_ref().is_some_and(|thread| thread.contains(number))
     }
 
@@ -225,7 +223,7 @@ impl Chat {
             None if self.history_unavailable => found.readable(),
             None => found.last_number,
         };
-        self.backlog.map_or(loadable, |backlog| loadable.min(backlog.first - 1))
+        self.backlogs.first().map_or(loadable, |backlog| loadable.min(backlog.first - 1))
     }
 
     /// Marks the messages up to `seen` as read, as far as they are [readable](Self::readable).
@@ -247,7 +245,7 @@ impl Chat {
             Input::Seen(_) => {}
             Input::Need { before } if self.can_fetch() => self.fetch(before, out),
             Input::Need { .. } => {}
-            Input::ShowBacklog => self.show_backlog(cx.model, found, out),
+            Input::ShowBacklog(index) => self.show_backlog(index, cx.model, found, out),
             Input::Expand(number) => {
                 let message = found.messages.get(&number);
                 if self.expanded.insert(number) && message.is_some_and(|it| !cx.model.is_collapsed(self.id, it)) {
@@ -276,22 +274,23 @@ impl Chat {
             Input::DeleteSelected => self.ask_to_delete(self.selected.iter().copied(), cx.model, out),
             Input::DeleteOne(number) => self.ask_to_delete([number].into_iter(), cx.model, out),
             Input::Act(action) => out.act(action),
+            Input::Beside(input) => self.update(*input, cx, out),
         }
     }
 
-    fn show_backlog(&mut self, model: &Model, found: &Conversation, out: &mut Output) {
-        let Some(Backlog { first, last }) = self.backlog else { return };
-        self.backlog = Backlog::after_one_step(first, last, model, found);
-        self.catching_up_from = self.catching_up_from.map(|_| first);
+    fn show_backlog(&mut self, index: usize, model: &Model, found: &Conversation, out: &mut Output) {
+        let Some(&Backlog { first, last }) = self.backlogs.get(index) else { return };
+        self.backlogs.splice(index..=index, Backlog::after_one_step(first, last, model, found));
+        self.catching_up_from = self.catching_up_from.map(|from| from.max(first));
         out.push(Cmd::ShowMessage(first));
     }
 
     /// Outlines a message and scrolls to it. If the view limit holds it back, everything up to it is shown.
     pub(in crate::app) fn jump_to(&mut self, number: u64, model: &Model, out: &mut Output) {
         self.target = Some(number);
-        if let Some(backlog) = self.backlog.filter(|backlog| backlog.contains(number)) {
-            self.backlog = backlog.above(number);
-            self.catching_up_from = None;
+        if let Some(RowId::Backlog(index)) = self.backlog_with(number) {
+            self.backlogs.splice(index..=index, self.backlogs[index].above(number));
+            self.catching_up_from.take_if(|from| *from <= number);
         }
         self.check_target(model, out);
         out.push(Cmd::ShowMessage(number));
@@ -427,7 +426,9 @@ impl Chat {
                 _ => {}
             }
         }
-        self.pin.handle_changes(self.id, deltas, model, out);
+        if self.thread.is_none() {
+            self.pin.handle_changes(self.id, deltas, model, out);
+        }
         self.refresh(model, out);
     }
 
@@ -440,14 +441,10 @@ impl Chat {
     /// Lets the view limit apply to the messages that arrive until the next sync has ended.
     fn begin_outage(&mut self, model: &Model) {
         let Some(found) = model.conversations.get(&self.id).filter(|_| self.catching_up_from.is_none()) else { return };
-        self.catching_up_from = match self.backlog {
-            None => Some(self.newest_before + 1),
-            Some(backlog) if backlog.holds_all_upto(self.newest_before, model, found) => {
-                backlog.batch_before(model, found)
-            }
-            // A backlog is one range, so it cannot grow past messages of others that are shown below it.
-            Some(_) => None,
-        };
+        // The last backlog grows, unless messages of others are shown below it.
+        let growing = self.backlogs.last().filter(|backlog| backlog.holds_all_upto(self.newest_before, model, found));
+        let last_batch = growing.and_then(|backlog| backlog.batch_before(model, found));
+        self.catching_up_from = Some(last_batch.unwrap_or(self.newest_before + 1));
     }
 
     fn retry_missing(&mut self) {
@@ -481,16 +478,18 @@ impl Chat {
 
     fn refresh_backlog(&mut self, model: &Model, found: &Conversation) {
         if let Some(first) = self.catching_up_from {
-            self.backlog = Backlog::after_one_step(first, found.last_number, model, found);
+            self.backlogs.retain(|backlog| backlog.last < first);
+            self.backlogs.extend(Backlog::after_one_step(first, found.last_number, model, found));
         }
         if model.synced {
             self.catching_up_from = None;
         }
         // Messages that the user has read on another device leave the backlog. The whole backlog is released if the
         // view limit was removed.
-        let unread = self.backlog.and_then(|backlog| backlog.above(found.read(model.me()).max(found.cleared)));
+        let read = found.read(model.me()).max(found.cleared);
+        let unread = self.backlogs.iter().filter_map(|backlog| backlog.above(read));
         let has_limit = super::backlog::view_limit(model, found).is_some();
-        self.backlog = unread.filter(|backlog| has_limit && backlog.count(model, found) > 0);
+        self.backlogs = unread.filter(|backlog| has_limit && backlog.count(model, found) > 0).collect();
     }
 
     /// Shows a notice, once, if the message that the user has jumped to turns out to be deleted.
@@ -523,28 +522,36 @@ impl Chat {
         }
     }
 
-    /// Drops messages far from the range `first` to `last`, once there are many.
-    pub(in crate::app) fn evict_distant(&mut self, first: u64, last: u64, model: &mut Model) {
+    /// Notes the numbers of the first and the last message in or near the viewport.
+    pub(in crate::app) fn set_viewport(&mut self, first: u64, last: u64) {
+        self.viewport = Some((first, last));
+    }
+
+    /// Drops messages far from the viewport, once there are many. Those of an open `thread` stay, without what lies between
+    /// them.
+    pub(in crate::app) fn evict_distant(&mut self, thread: Option<&mut Self>, model: &mut Model) {
         let me = model.me();
         let Some(found) = model.conversations.get_mut(&self.id) else { return };
         if found.messages.len() <= HELD_MAX {
             return;
         }
         let tail = found.tail_from(me);
-        let kept = first.saturating_sub(KEPT)..=last.saturating_add(KEPT);
-        let is_kept = |number: &u64| match &self.thread {
-            // The rows of a thread may be thousands of numbers apart, and what lies between them is not needed.
-            Some(thread) => *number >= tail || thread.contains(*number),
-            None => *number >= tail || kept.contains(number),
+        let kept = self.viewport.map(|(first, last)| (first.saturating_sub(KEPT), last.saturating_add(KEPT)));
+        let is_kept = |&number: &u64| {
+            let is_near = kept.is_some_and(|(first, last)| (first..=last).contains(&number));
+            number >= tail || is_near || thread.as_ref().is_some_and(|thread| thread.is_in_thread(number))
         };
         let replies = found.messages.values().filter(|message| is_kept(&message.number));
         let quoted: Vec<u64> = replies.map(|reply| reply.details().references.reply_to).filter(|&to| to != 0).collect();
         found.messages.retain(|number, _| is_kept(number) || quoted.contains(number));
         let inside = |(start, end): (u64, u64)| {
-            let near = self.thread.is_none().then_some((start.max(*kept.start()), end.min(*kept.end())));
+            let near = kept.map(|(first, last)| (start.max(first), end.min(last)));
             near.into_iter().chain([(start.max(tail), end)]).filter(|(start, end)| start <= end)
         };
         self.loaded = Spans::from_ranges(self.loaded.iter().flat_map(inside).collect::<Vec<_>>());
+        if let Some(thread) = thread {
+            thread.loaded = self.loaded.clone();
+        }
     }
 }
 

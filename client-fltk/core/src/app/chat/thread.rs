@@ -1,15 +1,15 @@
 //! A thread: one message, its replies, and the replies to those.
 //!
 //! A thread is only a filter on the conversation. Its messages are the ones in the model, so they follow edits and
-//! reactions like any others, and it has no read position of its own. The count of replies in each message tells whether
+//! reactions like any others, and it has no read position of its own. The count in its first message tells whether
 //! some are missing from memory. A search then finds their numbers, and pages of history load them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use wire::v2::Request;
 
 use super::content::RowId;
-use crate::app::base::{Output, Position, Reply, Requests};
+use crate::app::base::{self, Output, Reply, Requests};
 use crate::command::{Answer, Command, MessageSearch};
 use crate::model::{Conversation, Model, Spans, Write};
 
@@ -19,27 +19,22 @@ const REPLIES_MAX: usize = 1_000;
 /// Most messages that one request for history fetches.
 const PAGE_MESSAGES_MAX: u64 = 200;
 
-/// Most searches, and most pages of history, that may be in flight at a time.
+/// Most pages of history that may be in flight at a time.
 const REQUESTS_MAX: usize = 4;
 
 #[derive(Debug)]
 pub(super) struct Thread {
     /// Number of the original message.
     pub(super) root: u64,
-    /// The scroll position in the conversation, to which closing the thread returns.
-    pub(super) position_before: Option<Position>,
-    /// The message to which the user had jumped in the conversation.
-    pub(super) target_before: Option<u64>,
     /// Numbers of the messages of the thread that are in memory and not deleted.
     shown: BTreeSet<u64>,
     /// Numbers of the replies that searches have found.
     hits: BTreeSet<u64>,
     /// Those of the `hits` that have yet to be requested.
     wanted: BTreeSet<u64>,
-    /// For each message whose replies were searched, the count of replies that it had then.
-    searched: BTreeMap<u64, u64>,
-    /// The searches, each with the number of the message whose replies it finds.
-    searches: Requests<u64>,
+    /// True once a search has begun. Later replies are pushed.
+    has_searched: bool,
+    search: base::Request,
     /// The requests for pages of history, each with the numbers of the replies that it is to load.
     pages: Requests<BTreeSet<u64>>,
     /// True if a request has failed, or was answered only from this device.
@@ -58,16 +53,14 @@ pub(super) enum Progress {
 }
 
 impl Thread {
-    pub(super) fn new(root: u64, position_before: Option<Position>, target_before: Option<u64>) -> Self {
+    pub(super) fn new(root: u64) -> Self {
         Self {
             root,
-            position_before,
-            target_before,
             shown: BTreeSet::new(),
             hits: BTreeSet::new(),
             wanted: BTreeSet::new(),
-            searched: BTreeMap::new(),
-            searches: Requests::default(),
+            has_searched: false,
+            search: base::Request::default(),
             pages: Requests::default(),
             has_failed: false,
             is_truncated: false,
@@ -88,8 +81,13 @@ impl Thread {
         self.shown.range(self.root + 1..).count() as u64
     }
 
+    /// Whether the first message is known to be deleted.
+    pub(super) fn has_lost_root(&self) -> bool {
+        !self.contains(self.root) && self.progress() == Progress::Complete
+    }
+
     pub(super) fn progress(&self) -> Progress {
-        if self.searches.is_waiting() || self.pages.is_waiting() {
+        if self.search.is_waiting() || self.pages.is_waiting() {
             Progress::Loading
         } else if self.has_failed {
             Progress::Offline
@@ -136,7 +134,7 @@ impl Thread {
     /// Lets [`Thread::refresh`] repeat the requests that have failed.
     pub(super) fn retry(&mut self) {
         if std::mem::take(&mut self.has_failed) {
-            self.searched.clear();
+            self.has_searched = false;
             self.hits.clear();
             self.is_truncated = false;
         }
@@ -145,28 +143,23 @@ impl Thread {
     /// Collects the messages of the thread from the model, and requests those that it lacks. `loaded` are the numbers for
     /// which all messages are in memory.
     pub(super) fn refresh(&mut self, found: &Conversation, loaded: &Spans, out: &mut Output) {
-        // Maps each message of the thread to the number of its replies that are in memory. A reply follows its parent.
-        let mut held_replies = BTreeMap::from([(self.root, 0)]);
-        for message in found.messages.range(self.root + 1..).map(|(_, message)| message) {
-            let parent = message.details().references.reply_to;
-            // The replies to a deleted reply stay in the thread, although its tombstone no longer says where it belongs.
-            if let Some(count) = held_replies.get_mut(&parent) {
-                *count += 1;
-                held_replies.insert(message.number, 0);
-            } else if self.contains(message.number) {
-                held_replies.insert(message.number, 0);
+        // Deleted replies belong to it too, because replies that release 0.2.0 has stored name only their originals.
+        let mut members = BTreeSet::from([self.root]);
+        for (&number, message) in found.messages.range(self.root + 1..) {
+            let details = message.details();
+            let is_known = self.contains(number) || self.hits.contains(&number);
+            if is_known || details.thread == self.root || members.contains(&details.references.reply_to) {
+                members.insert(number);
             }
         }
         let stored = |number: &u64| found.messages.get(number).filter(|message| !message.deleted);
-        self.shown = held_replies.keys().copied().filter(|number| stored(number).is_some()).collect();
+        self.shown = members.into_iter().filter(|number| stored(number).is_some()).collect();
 
-        for (&number, &held) in &held_replies {
-            let count = stored(&number).map_or(0, |message| message.details().replies);
-            let is_missing = held < count && !loaded.covers(number, found.last_number);
-            let may_search = self.searches.purposes().count() < REQUESTS_MAX;
-            if is_missing && may_search && self.searched.insert(number, count) != Some(count) {
-                self.search(found.id, number, 0, out);
-            }
+        let has_all = stored(&self.root).is_some_and(|first| self.reply_count() >= first.details().replies);
+        if !has_all && !self.has_searched && !loaded.covers(self.root, found.last_number) {
+            self.has_searched = true;
+            self.search(found.id, 0, out);
+            self.wanted.insert(self.root);
         }
 
         self.wanted.retain(|number| !found.messages.contains_key(number));
@@ -175,13 +168,13 @@ impl Thread {
         }
     }
 
-    fn search(&mut self, conversation: u64, reply_to: u64, before: u64, out: &mut Output) {
+    fn search(&mut self, conversation: u64, before: u64, out: &mut Output) {
         if self.hits.len() >= REPLIES_MAX {
             self.is_truncated = true;
             return;
         }
-        let search = MessageSearch { conversation, reply_to, before, ..MessageSearch::default() };
-        self.searches.add(Command::read(Request::Search(search.wire())), reply_to, out);
+        let search = MessageSearch { conversation, thread: self.root, before, ..MessageSearch::default() };
+        self.search.ask(Command::read(Request::Search(search.wire())), out);
     }
 
     /// Requests the first wanted replies that fit one page. Replies are mostly close together, so this takes far fewer
@@ -196,18 +189,19 @@ impl Thread {
 
     /// Claims a reply, and returns whether it was to one of the thread's requests.
     pub(super) fn handle_reply(&mut self, conversation: u64, reply: &mut Reply, out: &mut Output) -> bool {
-        if let Some((reply_to, outcome)) = self.searches.claim(reply) {
+        if let Some(outcome) = self.search.claim(reply) {
             let Ok(Answer::Found { hits, before, is_local, .. }) = outcome else {
                 self.has_failed = true;
                 return true;
             };
             self.has_failed |= is_local;
-            for (_, hit) in hits {
+            // A server of release 0.2.0 ignores the filter, and returns every message.
+            for (_, hit) in hits.iter().filter(|(_, hit)| hit.details().first_of_thread() == Some(self.root)) {
                 self.hits.insert(hit.number);
                 self.wanted.insert(hit.number);
             }
-            if before != 0 {
-                self.search(conversation, reply_to, before, out);
+            if before != 0 && hits.last().is_some_and(|(_, oldest)| oldest.number > self.root) {
+                self.search(conversation, before, out);
             }
             return true;
         }

@@ -14,7 +14,7 @@ use crate::app::context::Context;
 use crate::app::files::{PrepareError, Staging};
 use crate::app::strings;
 use crate::command::Command;
-use crate::model::{Composing, Contact, Delta, Draft, Model, Prepared, Renumbered, Summary, WriteState};
+use crate::model::{Composing, Contact, Delta, Draft, Model, Prepared, Renumbered, Summary, Write, WriteState};
 
 /// Delay between a change to a draft and its save, in milliseconds. A crash loses at most this much typing.
 pub(in crate::app) const SAVE_AFTER_MS: u64 = 300;
@@ -196,6 +196,7 @@ impl Composers {
         match change {
             Compose::Reply(number) => composer.request_mode(Composing::Reply(number), model, out),
             Compose::Edit(number) => composer.begin_edit(number, model, out),
+            Compose::EditUnsent(key) => composer.begin_unsent_edit(key, model, out),
             Compose::EditWhenStored => composer.awaits_edit = true,
             Compose::Insert(text) => out.push(Cmd::Insert(text)),
             Compose::Rewrite(key) => {
@@ -211,6 +212,11 @@ impl Composers {
                 }
             }
             Compose::Detach { key, content } => composer.detach(key, content, model, out),
+            Compose::DetachAll(key) => {
+                if let Some(Write::Send { references, .. }) = model.outbox.get(&key).map(|outgoing| &outgoing.write) {
+                    references.files.iter().for_each(|file| composer.detach(key, file.content.key, model, out));
+                }
+            }
             Compose::SendTextsFirst => composer.send_texts_first(model, out),
             Compose::WriteTo(person) => {
                 composer.take_back_refused_texts(model, out);
@@ -370,6 +376,11 @@ impl Composers {
         }
     }
 
+    /// Follows the unsent messages that are being edited. Call this before the model applies the deltas.
+    pub(in crate::app) fn follow_unsent_edits(&mut self, deltas: &[Delta], model: &Model) {
+        self.by_conversation.values_mut().for_each(|composer| composer.follow_unsent_edit(deltas, model));
+    }
+
     /// Marks the composers of the rooms that `deltas` delete. Call this before the model applies the deltas, because the
     /// model then forgets the names of those rooms.
     pub(in crate::app) fn note_deleted_rooms(&mut self, deltas: &[Delta], model: &Model, out: &mut Output) {
@@ -458,6 +469,9 @@ impl Composers {
         // history.
         let was_shown = moved.is_shown;
         let shown_text = moved.text().to_owned();
+        if moved.is_editing() && !composer.is_editing() {
+            composer.mode = std::mem::take(&mut moved.mode);
+        }
         composer.absorb(&mut moved, out);
         composer.writes.absorb(moved.writes);
         composer.has_written_since_save |= moved.has_written_since_save;
@@ -549,6 +563,7 @@ impl Composers {
     /// drafts if a save is due.
     pub(in crate::app) fn poll(&mut self, cx: Context<'_>, out: &mut Output) {
         if let Some(composer) = self.by_conversation.values_mut().find(|composer| composer.is_shown) {
+            composer.end_stranded_edit(cx.model, out);
             composer.poll_awaited_edit(cx.model, out);
             let mut membership = std::mem::take(&mut composer.membership);
             // A name that is still being completed is not a mention yet.

@@ -5,6 +5,7 @@ use std::ops::Range;
 use super::completion::Replacement;
 use super::state::{Composer, InThread, Pending};
 use super::text::join_lines;
+use super::unsent::unsent_text;
 use crate::app::base::{Action, Cmd, Output, Question};
 use crate::app::context::Context;
 use crate::app::describe::conversations::is_on_cluster;
@@ -70,7 +71,7 @@ impl Composer {
     /// updated.
     pub(super) fn set_text(&mut self, text: &str) {
         match &mut self.mode {
-            Composing::Edit(_, edited) => *edited = text.into(),
+            Composing::Edit(_, edited) | Composing::EditUnsent(_, edited) => *edited = text.into(),
             Composing::New | Composing::Reply(_) => self.text = text.into(),
         }
     }
@@ -145,6 +146,7 @@ impl Composer {
         let previous_text = self.text().to_owned();
         self.text = draft.text.clone();
         self.mode = draft.state.composing.clone();
+        self.hidden_reply_to = draft.state.hidden_reply_to;
         self.chosen = draft.state.chosen.clone();
         self.files.replace_drafted(Staging::restored(draft.state.files.clone()));
         self.stored = Some(draft.clone());
@@ -157,10 +159,16 @@ impl Composer {
     /// first.
     pub(super) fn request_mode(&mut self, mode: Composing, model: &Model, out: &mut Output) {
         match (&self.mode, &mode) {
-            (Composing::Edit(current, _), Composing::Edit(wanted, _)) if current == wanted => {
+            (Composing::Edit(current, _), Composing::Edit(wanted, _))
+            | (Composing::EditUnsent(current, _), Composing::EditUnsent(wanted, _))
+                if current == wanted =>
+            {
                 out.push(Cmd::FocusComposer)
             }
             (Composing::Edit(number, edited), _) if self.editable_text(*number, model).as_ref() != Some(edited) => {
+                out.act(Action::Ask(Question::DiscardEdit(mode)));
+            }
+            (Composing::EditUnsent(key, edited), _) if unsent_text(model, *key) != Some(edited) => {
                 out.act(Action::Ask(Question::DiscardEdit(mode)));
             }
             _ => self.set_mode(mode, model, out),
@@ -169,7 +177,13 @@ impl Composer {
 
     /// Switches between a new message, a reply and an edit without asking, and updates the field.
     pub(super) fn set_mode(&mut self, mode: Composing, model: &Model, out: &mut Output) {
-        self.mode = mode;
+        let reply_to = self.reply_to().filter(|_| !self.text.is_empty() || !self.files.is_empty());
+        let root = self.thread.as_ref().map(|thread| thread.root);
+        self.hidden_reply_to = reply_to.filter(|_| mode.edited().is_some());
+        self.mode = match (mode, reply_to) {
+            (Composing::New, Some(number)) if self.is_editing() && root != reply_to => Composing::Reply(number),
+            (mode, _) => mode,
+        };
         self.show_text(out);
         out.push(Cmd::FocusComposer);
         let Composing::Edit(number, _) = self.mode else { return };
@@ -201,8 +215,9 @@ impl Composer {
     pub(super) fn reduce_to_draft(&mut self, out: &mut Output) {
         self.take_back_waiting(out);
         self.thread = None;
-        if let Composing::Edit(_, edited) = std::mem::take(&mut self.mode) {
-            self.append_text(&edited, out);
+        self.hidden_reply_to = None;
+        if let Some(edited) = std::mem::take(&mut self.mode).edited() {
+            self.append_text(edited, out);
         }
         self.chosen.clear();
     }
@@ -243,7 +258,7 @@ impl Composer {
         let mut messages = model.conversations.get(&self.conversation)?.messages.values();
         let last = messages.rfind(|message| message.sender == model.me() && !message.deleted)?;
         // In a thread, Up must not edit a message that the thread hides.
-        let is_in = |thread: &InThread| [last.number, last.details().references.reply_to].contains(&thread.root);
+        let is_in = |thread: &InThread| last.details().first_of_thread().unwrap_or(last.number) == thread.root;
         let is_shown = self.thread.as_ref().is_none_or(is_in);
         let is_call = calls::entry_of(model, self.conversation, last).is_some();
         (is_shown && !is_call && rooms::may_edit(model, self.conversation, last)).then_some(last.number)

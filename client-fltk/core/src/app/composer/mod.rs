@@ -25,6 +25,7 @@ mod sending;
 mod state;
 mod styled;
 mod text;
+mod unsent;
 
 pub(super) use all::Composers;
 pub use all::Input;

@@ -18,6 +18,7 @@ use crate::command::{Answer, Command, Failure};
 use crate::mentions;
 use crate::model::{Composing, Model, Outgoing, Prepared, References, Target, Write, WriteState};
 use crate::sanitize::isolated;
+use crate::terminal;
 
 /// Longest text that is sent as the caption of attachments, in bytes. The rest of the request is reserved for the
 /// attachments, their descriptions, and the lines that stand for them in the text.
@@ -27,21 +28,29 @@ impl Composer {
     /// Handles Enter. `text` is what the field contained; the view has already emptied it. A long text is split into
     /// several messages.
     pub(super) fn send(&mut self, text: &str, cx: Context<'_>, out: &mut Output) {
-        let wanted = trimmed(text);
+        // What is copied from a terminal or its log may have colour codes, which no message may contain.
+        let without_codes = text.contains(terminal::ESCAPE).then(|| terminal::stripped(text));
+        let wanted = trimmed(without_codes.as_deref().unwrap_or(text));
         if wanted.is_empty() && !self.may_be_empty(cx.model) {
             return;
         }
         self.completer.close();
         // Only new messages can queue up behind a recipient check. An edit stays in the field until the check has
         // finished.
-        let is_too_soon = self.is_editing() && self.is_checking_recipient(cx.model);
+        let is_in_flight = self.is_edited_message_in_flight(cx.model);
+        if is_in_flight {
+            out.notice(strings::STILL_BEING_SENT.tr());
+        }
+        let is_too_soon = is_in_flight || (self.is_editing() && self.is_checking_recipient(cx.model));
         if is_too_soon || self.check_enter(wanted, cx.now_ms) == Verdict::KeepInField {
             // The line feed keeps whatever the user types next apart from this text.
             self.set_text(&format!("{wanted}\n"));
             return self.show_text(out);
         }
-        if let Composing::Edit(number, _) = self.mode {
-            return self.send_edit(number, wanted, cx.model, out);
+        match self.mode {
+            Composing::Edit(number, _) => return self.send_edit(number, wanted, cx.model, out),
+            Composing::EditUnsent(key, _) => return self.send_unsent_edit(key, wanted, cx.model, out),
+            Composing::New | Composing::Reply(_) => {}
         }
         self.set_text(wanted);
         self.submit(Body::Text, cx, out);
@@ -63,7 +72,7 @@ impl Composer {
     fn submit(&mut self, body: Body, cx: Context<'_>, out: &mut Output) {
         let reply_to = match take(&mut self.mode) {
             Composing::Reply(number) => Some(number),
-            Composing::New | Composing::Edit(..) => self.thread.as_ref().map(|thread| thread.root),
+            _ => self.thread.as_ref().map(|thread| thread.root),
         };
         self.waiting.push(Submitted {
             text: take(&mut self.text),
@@ -128,7 +137,7 @@ impl Composer {
                 reply_to: reply_to.unwrap_or(0),
                 mentions: mentions::find(model, self.conversation, part, &message.chosen),
                 files: take(&mut files),
-                forwarded: false,
+                ..References::default()
             };
             let restored = references.files.iter().map(|file| (Prepared { file: file.clone(), cleaned: None }, false));
             let copy =
@@ -138,7 +147,7 @@ impl Composer {
         }
     }
 
-    fn write(&mut self, command: Command, pending: Pending, out: &mut Output) {
+    pub(super) fn write(&mut self, command: Command, pending: Pending, out: &mut Output) {
         self.has_written_since_save = true;
         self.writes.add(command, pending, out);
     }
@@ -332,7 +341,10 @@ impl Composer {
             // Nothing to report. An unknown outcome means that the driver was restarted, and the outbox then shows the
             // state of the write.
             (_, Ok(_) | Err(Failure::Cancelled | Failure::Unknown)) | (Pending::Resend, Err(Failure::TooLate)) => {}
-            (Pending::Edit(text), Err(failure)) => self.take_back_edit(&text, &strings::failure(&failure), out),
+            (Pending::ResendEdited(_), Err(Failure::Refused(_))) => {}
+            (Pending::Edit(text) | Pending::ResendEdited(text), Err(failure)) => {
+                self.take_back_edit(&text, &strings::failure(&failure), out)
+            }
             // With these failures, the message never entered the outbox.
             (Pending::Message(message), Err(Failure::Busy(why) | Failure::LogInNeeded(why) | Failure::NotNow(why))) => {
                 self.take_back(message, out);

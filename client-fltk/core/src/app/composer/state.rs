@@ -22,6 +22,8 @@ pub struct Composer {
     /// Number of bytes between the caret and the end of the field, as of the last keystroke.
     pub(super) bytes_after_caret: usize,
     pub(super) mode: Composing,
+    /// During an edit: the number of the message to which the hidden text replies.
+    pub(super) hidden_reply_to: Option<u64>,
     /// Set while a thread is shown. A new message then replies to its original.
     pub(super) thread: Option<InThread>,
     /// True if the user has asked to edit the last message while it was still being sent.
@@ -111,6 +113,8 @@ pub(super) enum Pending {
     /// A message in the outbox is being queued again. If that fails, the original is still in the outbox, so nothing
     /// returns.
     Resend,
+    /// Like `Resend`, with this edited text, which returns unless the outbox has taken it.
+    ResendEdited(Text),
     /// An attachment is being removed from a queued message. The value is the caption, which returns if no attachment
     /// is left.
     Detach(Text),
@@ -123,10 +127,7 @@ impl Composer {
 
     /// The text in the field.
     pub fn text(&self) -> &str {
-        match &self.mode {
-            Composing::Edit(_, edited) => edited,
-            Composing::New | Composing::Reply(_) => &self.text,
-        }
+        self.mode.edited().unwrap_or(&self.text)
     }
 
     /// Text of the new message. During an edit, this is the hidden draft and not the text in the field.
@@ -156,6 +157,7 @@ impl Composer {
             Composing::Edit(number, _) => {
                 messages::find(model, self.conversation, number).is_some_and(|message| !message.files().is_empty())
             }
+            Composing::EditUnsent(..) => false,
             Composing::New | Composing::Reply(_) => !self.files.is_empty(),
         }
     }
@@ -237,7 +239,7 @@ impl Composer {
     }
 
     pub(super) fn is_editing(&self) -> bool {
-        matches!(self.mode, Composing::Edit(..))
+        self.mode.edited().is_some()
     }
 
     /// The attachments of each waiting message, followed by those of the new message.
@@ -248,12 +250,23 @@ impl Composer {
     /// The mode in which the draft still means the same once the thread is closed. What the user has written in a thread
     /// stays a reply to its original.
     pub(super) fn mode_outside_thread(&self) -> Composing {
-        let Some(thread) = self.thread.as_ref().filter(|_| self.mode == Composing::New) else {
-            return self.mode.clone();
+        match self.reply_to() {
+            Some(number) if self.mode == Composing::New => Composing::Reply(number),
+            _ => self.mode.clone(),
+        }
+    }
+
+    /// The message to which the new message replies, even if an edit hides it or its thread is closed.
+    pub(super) fn reply_to(&self) -> Option<u64> {
+        let has_content_of = |thread: &&InThread| {
+            let has_written = !self.text.is_empty() && self.text != thread.text_before;
+            has_written || (!self.files.is_empty() && !thread.had_files)
         };
-        let has_written = !self.text.is_empty() && self.text != thread.text_before;
-        let has_attached = !self.files.is_empty() && !thread.had_files;
-        if has_written || has_attached { Composing::Reply(thread.root) } else { Composing::New }
+        match self.mode {
+            Composing::Reply(number) => Some(number),
+            Composing::New => self.thread.as_ref().filter(has_content_of).map(|thread| thread.root),
+            Composing::Edit(..) | Composing::EditUnsent(..) => self.hidden_reply_to,
+        }
     }
 
     /// The draft to store on disk. It includes the waiting messages, so that their texts reappear in the field after a
@@ -265,6 +278,7 @@ impl Composer {
             chosen: self.chosen.clone(),
             files: self.stagings().flat_map(Staging::drafted).collect(),
             recipient: model.contact(self.conversation).filter(|_| self.has_content()).cloned(),
+            hidden_reply_to: self.hidden_reply_to,
         };
         Draft { text: join_lines(texts).into(), state }
     }

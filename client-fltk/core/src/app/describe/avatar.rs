@@ -1,5 +1,6 @@
 //! Avatars of people and rooms.
 
+use crate::app::strings::initial;
 use crate::model::{Model, Person, RoomSettings};
 
 /// Picture beside a name.
@@ -20,9 +21,9 @@ pub enum Avatar {
         /// See [`Avatar::picture`].
         picture: u64,
     },
-    /// Square with a symbol for a public or a private room.
+    /// Square with a few letters, and with a small lock if the room is private.
     Room {
-        /// Name, which decides the colour.
+        /// Name, which decides the colour and the letters.
         name: String,
         /// True if the directory lists the room.
         is_public: bool,
@@ -55,7 +56,25 @@ impl Avatar {
         }
     }
 
-    /// Id of the picture that replaces the initial or symbol once it is loaded. Views request it with
+    /// What is written in place of a picture. A school's rooms share their first word and differ by a short code, as
+    /// "Class 7b" does, so such a code comes before the initials.
+    pub fn letters(&self) -> String {
+        const CODE_CHARS_MAX: usize = 3;
+        let name = match self {
+            Self::Person { name, .. } => return initial(name),
+            Self::Room { name, .. } => name,
+        };
+        let words = || name.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
+        let is_code = |word: &&str| word.len() <= CODE_CHARS_MAX && word.contains(|c: char| c.is_ascii_digit());
+        match words().find(is_code) {
+            Some(code) => code.to_owned(),
+            // In scripts without capitals, two initials would read as a word.
+            None if name.contains(char::is_lowercase) => words().take(2).map(initial).collect(),
+            None => initial(name),
+        }
+    }
+
+    /// Id of the picture that replaces the letters once it is loaded. Views request it with
     /// [`NeedAvatar`](crate::app::files::Input::NeedAvatar).
     pub fn picture(&self) -> Option<u64> {
         let (Self::Person { picture, .. } | Self::Room { picture, .. }) = *self;
@@ -120,5 +139,19 @@ impl Avatar {
             return Self::of_person(model, &person);
         }
         Self::of_user(model, model.peer(id).map_or(model.me(), |person| person.user))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rooms_with_similar_names_get_different_letters() {
+        let letters = |name: &str| {
+            Avatar::of_room(&RoomSettings { name: name.to_owned(), ..RoomSettings::default() }, false).letters()
+        };
+        let names = ["Class 7b", "Class 10a", "staff-room", "Budget 2027", "General", "物理 实验", "🎉"];
+        assert_eq!(names.map(letters), ["7b", "10a", "SR", "B2", "G", "物", "🎉"]);
     }
 }

@@ -1,6 +1,6 @@
 //! How the message of a call is shown in the history, and where a meeting can be started.
 
-use wire::v2::call::{CALL_TEXT, MISSED_CALL_TEXT};
+use wire::v2::call::{CALL_TEXT, CallOutcome};
 use wire::v2::meeting;
 
 use super::rooms;
@@ -9,10 +9,10 @@ use crate::app::strings;
 use crate::model::{Message, Model};
 
 /// A message that stands for a call. Views show it with an icon and this description, in place of its text.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CallEntry {
     /// The description, such as `Missed call`.
-    pub text: &'static str,
+    pub text: String,
     /// Whether the user has missed the call.
     pub is_missed: bool,
 }
@@ -21,16 +21,20 @@ pub struct CallEntry {
 pub fn entry(model: &Model, conversation: u64, sender: u64, text: &str) -> Option<CallEntry> {
     let is_own = sender == model.me();
     let is_room = model.room(conversation).is_some();
-    let description = match text {
-        CALL_TEXT if is_room => strings::STARTED_A_CALL.tr(),
-        CALL_TEXT if is_own => strings::OUTGOING_CALL.tr(),
-        CALL_TEXT => strings::INCOMING_CALL.tr(),
-        MISSED_CALL_TEXT if is_room => return None,
-        MISSED_CALL_TEXT if is_own => strings::UNANSWERED_CALL.tr(),
-        MISSED_CALL_TEXT => strings::MISSED_CALL.tr(),
-        _ => return None,
+    let direction = if is_own { strings::OUTGOING_CALL.tr() } else { strings::INCOMING_CALL.tr() };
+    let outcome = CallOutcome::parse(text).filter(|_| !is_room);
+    let description = match outcome {
+        None if text != CALL_TEXT => return None,
+        None if is_room => strings::STARTED_A_CALL.to_string(),
+        None => direction.to_owned(),
+        Some(CallOutcome::Missed) if is_own => strings::UNANSWERED_CALL.to_string(),
+        Some(CallOutcome::Missed) => strings::MISSED_CALL.to_string(),
+        Some(CallOutcome::Declined) => strings::DECLINED_CALL.to_string(),
+        Some(CallOutcome::Lasted(seconds)) => {
+            strings::dotted([direction, &strings::duration(u64::from(seconds) * 1000)])
+        }
     };
-    Some(CallEntry { text: description, is_missed: text == MISSED_CALL_TEXT && !is_own })
+    Some(CallEntry { text: description, is_missed: outcome == Some(CallOutcome::Missed) && !is_own })
 }
 
 /// The meeting URL, if there is one and the user may post it in the conversation. Calls need not be turned on.
@@ -52,5 +56,5 @@ pub fn entry_of(model: &Model, conversation: u64, message: &Message) -> Option<C
 
 /// Replaces the `excerpt` of a call's message with the description that the history has. Any other is returned as it is.
 pub fn describe_excerpt(model: &Model, conversation: u64, sender: u64, excerpt: String) -> String {
-    entry(model, conversation, sender, &excerpt).map_or(excerpt, |entry| strings::call_excerpt(entry.text))
+    entry(model, conversation, sender, &excerpt).map_or(excerpt, |entry| strings::call_excerpt(&entry.text))
 }

@@ -6,7 +6,7 @@ use crate::admin::Invitation;
 use crate::app::base::Outcome;
 use crate::app::strings;
 use crate::command::{Answer, Failure};
-use crate::model::Model;
+use crate::model::{LinkState, Model};
 
 /// Why the code of a link cannot be used. Both variants hold the explanation.
 pub(in crate::app) enum Unusable {
@@ -16,8 +16,8 @@ pub(in crate::app) enum Unusable {
     Unchecked(String),
 }
 
-/// Returns the link that a lookup has found, if this device can use it. A device that already has an account can use
-/// only that account's own links, and invitations to rooms.
+/// Returns the link that a lookup has found, if this device can use it. A device that is logged in, or holds messages, can use
+/// only its account's own links, and invitations to rooms.
 pub(in crate::app) fn usable(lookup: Outcome, model: &Model) -> Result<Box<Invitation>, Unusable> {
     let invitation = match lookup {
         Ok(Answer::Invitation(invitation)) => invitation,
@@ -31,10 +31,12 @@ pub(in crate::app) fn usable(lookup: Outcome, model: &Model) -> Result<Box<Invit
     };
     let Some(own) = &model.account else { return Ok(invitation) };
     let is_own = invitation.person.as_ref().is_some_and(|person| person.user == own.user);
-    if is_own || has_rooms(&invitation) {
+    let is_logged_out = own.revoked || matches!(model.link.state, LinkState::LogInNeeded { .. });
+    if is_own || has_rooms(&invitation) || (is_logged_out && model.is_empty()) {
         return Ok(invitation);
     }
-    Err(Unusable::Invalid(strings::link_for_other_account(&own.username)))
+    let why = if is_logged_out { strings::link_on_used_device } else { strings::link_for_other_account };
+    Err(Unusable::Invalid(why(&own.username)))
 }
 
 /// Whether an invitation adds its user to rooms.

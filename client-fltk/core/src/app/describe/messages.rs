@@ -6,6 +6,7 @@ use super::calls;
 use crate::app::strings;
 use crate::command::Command;
 use crate::format::Formatted;
+use crate::mentions;
 use crate::model::{BLOCKED_MESSAGE, Exposure, Message, Model};
 use crate::sanitize::isolated;
 
@@ -40,7 +41,7 @@ impl Quote {
         Some(match model.notice_text(message).filter(|_| message.notice.is_some()) {
             Some(text) => Self { number, sender: None, text },
             None => {
-                let text = calls::describe_excerpt(model, conversation, message.sender, excerpt_of(message));
+                let text = calls::describe_excerpt(model, conversation, message.sender, excerpt_of(model, message));
                 Self { number, sender: Some(model.name(message.sender)), text }
             }
         })
@@ -65,13 +66,22 @@ pub fn toggle_reaction(model: &Model, conversation: u64, number: u64, emoji: &st
 
 /// The beginning of a message on one line, without markup.
 pub fn excerpt(text: &str) -> String {
-    let beginning = &text[..text.floor_char_boundary(EXCERPT_BYTES)];
-    strings::one_line(&Formatted::parse(&strings::with_files_described(beginning)).to_plain_text())
+    on_one_line(&Formatted::parse(&beginning(text)))
 }
 
-/// The [`excerpt`] of a stored message, which also says whether it was forwarded.
-pub fn excerpt_of(message: &Message) -> String {
-    with_origin(message, excerpt(&message.text))
+fn beginning(text: &str) -> String {
+    strings::with_files_described(&text[..text.floor_char_boundary(EXCERPT_BYTES)]).into()
+}
+
+/// Joins the lines with spaces, and the items of a list with a separator, which shows where one ends.
+fn on_one_line(formatted: &Formatted) -> String {
+    strings::one_line(&formatted.to_plain_text_with("; "))
+}
+
+/// The [`excerpt`] of a stored message, with the display names of those it mentions. It also says whether it was forwarded.
+pub fn excerpt_of(model: &Model, message: &Message) -> String {
+    let formatted = mentions::formatted(model, &beginning(&message.text), &message.details().references.mentions);
+    with_origin(message, on_one_line(&formatted))
 }
 
 /// Marks what is shown of a message as forwarded, if it was. It would otherwise read as the sender's own words.

@@ -90,3 +90,12 @@ pub fn report_newest(model: &Model, conversation: u64, user: u64) -> Option<Scre
     let messages = model.conversations.get(&conversation)?.messages.values();
     messages.rev().filter(|message| message.sender == user).find_map(|message| report(model, conversation, message))
 }
+
+/// The name of the person or room that a message in the outbox is for.
+pub fn recipient_name(model: &Model, to: &crate::model::Target) -> String {
+    use crate::model::Target;
+    match (model.conversation_of(to), to) {
+        (Some(id), _) | (None, &Target::Conversation(id)) => model.title(id),
+        (None, Target::Username(username) | Target::Account { username, .. }) => format!("@{username}"),
+    }
+}

@@ -40,6 +40,8 @@ pub fn may_write(model: &Model, conversation: u64) -> bool {
 pub fn may_edit(model: &Model, conversation: u64, message: &Message) -> bool {
     message.sender == model.me()
         && !message.is_cut()
+        && !message.details().references.forwarded
+        && !model.is_being_deleted(conversation, message.number)
         && may_write(model, conversation)
         && !is_open_alarm(model, conversation, message)
 }

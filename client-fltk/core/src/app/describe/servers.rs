@@ -71,6 +71,20 @@ fn repeats_a_problem(finding: &Finding, health: &Health) -> bool {
     health.problems.iter().any(|problem| *problem == finding.text || problem.ends_with(&after_title))
 }
 
+/// Whether `finding` only says again that a server is down, which one of the problems says already.
+fn follows_from_an_outage(finding: &Finding, health: &Health) -> bool {
+    let subject = finding.label.split(' ').next().unwrap_or_default();
+    let mut down = health.nodes.iter().filter(|node| !node.online);
+    let is_reported = |node: &NodeHealth| health.problems.iter().any(|problem| problem.contains(&node.name));
+    down.any(|node| is_reported(node) && [&*node.name, "majority"].contains(&subject))
+}
+
+/// The sentences of a check's text that need no shell on a server: those without a command or a flag.
+pub fn without_commands(text: &str) -> String {
+    let is_plain = |sentence: &&str| !sentence.contains('`') && !sentence.contains(" --");
+    text.split_inclusive(". ").filter(is_plain).collect::<String>().trim_end().to_owned()
+}
+
 /// The problems of `health` and the `findings`, the most severe first. A jump of the date is left to [`DateJump`].
 ///
 /// The findings may come from an earlier reply, because the checks take seconds and are not repeated with each request.
@@ -80,8 +94,10 @@ pub fn checks(health: &Health, findings: &[Finding]) -> Vec<Check> {
         checks.push(Check { title: None, text: strings::error(problem), severity: Severity::Problem });
     }
     for finding in findings {
-        if !finding.text.starts_with(DATE_JUMP_TITLE) && !repeats_a_problem(finding, health) {
-            let title = Some(title(finding, &health.nodes));
+        let is_repeat = repeats_a_problem(finding, health) || follows_from_an_outage(finding, health);
+        if !finding.text.starts_with(DATE_JUMP_TITLE) && !is_repeat {
+            // This label says nothing that the text does not.
+            let title = (finding.label != "warning").then(|| title(finding, &health.nodes));
             checks.push(Check { title, text: strings::error(&finding.text), severity: severity(finding) });
         }
     }

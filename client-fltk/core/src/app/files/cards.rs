@@ -279,6 +279,9 @@ impl Cards<'_> {
         let mut cards = Vec::from_iter(attachments.iter().map(|attachment| self.in_message(attachment, outbox_key)));
         cards.sort_by_key(|card| card.picture.is_none());
         let count = cards.iter().filter(|card| card.picture.is_some()).count();
+        if let Some(key) = outbox_key.filter(|_| attachments.len() > 1) {
+            share_progress(&mut cards, key);
+        }
         if count > 1 {
             let in_lines_of_two = [0, 4, 2][count % 3];
             for (index, picture) in cards.iter_mut().filter_map(|card| card.picture.as_mut()).enumerate() {
@@ -426,6 +429,20 @@ pub(in crate::app) fn menu_items(cards: Vec<Card>, attachments: &[Attachment], i
     FileItems {
         common: vec![MenuItem::new(Icon::Download, strings::save_all(attachments.len() as u64), save_all)],
         rare: items,
+    }
+}
+
+/// Leaves the progress of the queued message with the outbox key `key` to its first card, because it is that of all files.
+/// Its button then cancels all of them.
+fn share_progress(cards: &mut [Card], key: u64) {
+    let [first, others @ ..] = cards else { return };
+    if first.has_status {
+        first.press = Action::Compose(Compose::DetachAll(key));
+    }
+    for card in others.iter_mut().filter(|card| card.has_status) {
+        card.has_status = false;
+        card.percent = None;
+        card.detail = strings::FILE_WAITING.to_string();
     }
 }
 

@@ -207,6 +207,25 @@ impl Downloads {
         self.cancel(|job| job.cache_key.as_ref().is_some_and(is_evicted), out);
     }
 
+    /// Stops a file that plays if `deltas` remove its message, which need not be on the screen. The model must not have
+    /// applied them yet.
+    pub(in crate::app) fn stop_playing_deleted(&mut self, deltas: &[Delta], model: &Model, out: &mut Output) {
+        for delta in deltas {
+            let (conversation, numbers) = match *delta {
+                Delta::Deleted { conversation, number } => (conversation, number..=number),
+                Delta::Cleared { conversation, upto } => (conversation, 0..=upto),
+                Delta::RoomRemoved { conversation } => (conversation, 0..=u64::MAX),
+                _ => continue,
+            };
+            let Some(found) = model.conversations.get(&conversation) else { continue };
+            let files = found.messages.range(numbers).flat_map(|(_, message)| message.files());
+            self.cancel(
+                |job| job.purpose == Use::Open && files.clone().any(|file| id_of(&file.content) == job.id),
+                out,
+            );
+        }
+    }
+
     /// Continues the downloads that wait for a connection. Views ask again for the previews that they still need.
     pub(in crate::app) fn handle_connected(&mut self, out: &mut Output) {
         self.all.retain(|download| download.job.purpose != Use::Preview || download.state == State::Running);

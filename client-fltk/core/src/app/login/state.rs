@@ -336,7 +336,8 @@ impl Login {
     fn handle_lookup(&mut self, code: Secret, outcome: Outcome, cx: Context<'_>, out: &mut Output) {
         self.link = match invitations::usable(outcome, cx.model) {
             Ok(invitation) => {
-                self.is_signup = invitation.person.is_none() && cx.model.account.is_none();
+                self.is_signup =
+                    invitation.person.is_none() && (cx.model.account.is_none() || !invitations::has_rooms(&invitation));
                 Link::Valid(code, invitation)
             }
             Err(invitations::Unusable::Invalid(why)) => {

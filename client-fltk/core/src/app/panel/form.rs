@@ -36,6 +36,8 @@ pub struct Form<P> {
     pub status: Option<Status>,
     /// Rows below that.
     pub rows: Vec<Row<P>>,
+    /// True if the last row is a button that stays in view below a long list.
+    pub has_pinned_button: bool,
 }
 
 /// The centred introduction of a page that guides the user.
@@ -169,6 +171,17 @@ pub struct Row<P> {
     pub press: Option<P>,
 }
 
+/// How well something is doing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tone {
+    /// It works.
+    Good,
+    /// It works, but needs attention.
+    Warning,
+    /// It has failed.
+    Bad,
+}
+
 /// Kind of a [`Row`].
 #[derive(Debug, Clone, PartialEq)]
 #[expect(missing_docs, reason = "each variant describes its fields")]
@@ -205,6 +218,12 @@ pub enum RowKind {
     Portrait(Avatar),
     /// Attachment. A view loads its preview as for the timeline.
     File(Box<Card>),
+    /// Picture in a grid, which it forms with its neighbours of this kind.
+    Thumbnail(Box<Card>),
+    /// Filter that is on (true) or off, in a line with its neighbours of this kind. The focus never begins on one.
+    Chip(bool),
+    /// A card of its own, with a state in a word and in its colour.
+    Card { state: &'static str, tone: Tone },
     /// Message that a search has found: its sender, a part of its text, and the bytes of that which match. The label is above
     /// the text.
     Hit { sender: Avatar, text: Text, matches: Vec<Range<usize>> },

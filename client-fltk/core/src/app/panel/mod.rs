@@ -16,7 +16,7 @@ mod screens;
 mod stack;
 mod writer;
 
-pub use form::{FIELDS_MAX, Field, FormField, Hero, Progress, RowKind, Status};
+pub use form::{FIELDS_MAX, Field, FormField, Hero, Progress, RowKind, Status, Tone};
 pub(super) use page::Unsaved;
 pub use stack::{Chosen, Input, Panel};
 

@@ -96,6 +96,16 @@ pub(super) trait Page: Any {
         Vec::new()
     }
 
+    /// The message that has the attachment with this content id.
+    fn message_with(&self, _content: u64) -> Option<Destination> {
+        None
+    }
+
+    /// See [`Form::has_pinned_button`](form::Form::has_pinned_button).
+    fn has_pinned_button(&self) -> bool {
+        false
+    }
+
     /// Ids of the users whose presence the page shows.
     fn users(&self) -> Vec<u64> {
         Vec::new()
@@ -408,6 +418,17 @@ impl Row {
         }
         let action = card.view().unwrap_or_else(|| card.clone().press());
         Self::new(RowKind::File(Box::new(card)), &*attachment.name).on(action)
+    }
+
+    /// A picture in a grid; `None` if the attachment is no picture.
+    pub(super) fn thumbnail(attachment: &Attachment, cx: Context<'_>) -> Option<Self> {
+        let card = cx.cards().listed(attachment);
+        let view = card.view()?;
+        Some(Self::new(RowKind::Thumbnail(Box::new(card)), &*attachment.name).on(view))
+    }
+
+    pub(super) fn chip(label: impl Into<String>, is_on: bool, press: impl Into<Press>) -> Self {
+        Self::new(RowKind::Chip(is_on), label).on(press)
     }
 
     /// A person, with a role at the right end.

@@ -253,6 +253,7 @@ impl Panel {
             submits,
             status: entry.status.clone().or(status).or_else(|| self.progress(entry, cx.model)),
             rows: rows.into_iter().map(bind).collect(),
+            has_pinned_button: entry.page.has_pinned_button(),
         })
     }
 
@@ -294,7 +295,7 @@ impl Panel {
 
     /// Whether the page on top lists messages, and can stay beside the conversation of the one that is chosen.
     pub(in crate::app) fn may_stay_beside_hit(&self) -> bool {
-        matches!(self.screen(), Some(Screen::Search(_) | Screen::Messages(List::Pinned | List::Files)))
+        matches!(self.screen(), Some(Screen::Search(_) | Screen::Messages(List::Pinned) | Screen::Files))
     }
 
     /// Lets a search of all conversations be shown beside one.
@@ -317,6 +318,11 @@ impl Panel {
     /// The files that the page on top shows.
     pub(in crate::app) fn attachments<'a>(&'a self, model: &'a Model) -> Vec<&'a Attachment> {
         self.entries.last().map(|entry| entry.page.attachments(model)).unwrap_or_default()
+    }
+
+    /// The message that has the attachment with this content id, on the page on top.
+    pub(in crate::app) fn message_with(&self, content: u64) -> Option<Destination> {
+        self.entries.last()?.page.message_with(content)
     }
 
     /// The files that are attached to the page on top, if it takes any.

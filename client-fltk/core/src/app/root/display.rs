@@ -7,7 +7,7 @@ use super::workspace::Top;
 use crate::app::alarms::AlarmBanner;
 use crate::app::base::{Action, Destination, EmojiTarget, Intent, Place, Position, Question, Route, Screen, Tab};
 use crate::app::calls::{CallButtons, CallSound, CallView, EndedView, HandoffView, IncomingView, RoomCallBar};
-use crate::app::chat::{OpenChat, RowId};
+use crate::app::chat::{OpenChat, Pane, RowId};
 use crate::app::describe::notifications;
 use crate::app::emoji_picker::EmojiPicker;
 use crate::app::login::{self, Login, LoginView};
@@ -76,6 +76,11 @@ impl App {
     /// The open conversation, with its composer.
     pub fn chat(&self) -> Option<OpenChat<'_>> {
         self.session.workspace.open_chat(self.cx())
+    }
+
+    /// What a pane shows; `None` if it is not on the screen.
+    pub fn chat_in(&self, pane: Pane) -> Option<OpenChat<'_>> {
+        self.session.workspace.chat_in(pane, self.cx())
     }
 
     /// Id of the open conversation.
@@ -164,7 +169,7 @@ impl App {
     /// The scroll position of each place that the user has visited, for [`Msg::Restore`].
     pub fn positions(&self) -> Vec<(Place, Option<Position>)> {
         let workspace = &self.session.workspace;
-        let open = workspace.chat.as_ref().map(|chat| (chat.place(), chat.position_outside_thread()));
+        let open = workspace.chat.as_ref().map(|chat| (chat.place(), chat.position.get()));
         workspace.positions.clone().into_iter().chain(open).collect()
     }
 

@@ -71,8 +71,10 @@ impl App {
         let open_room = workspace.open_room_name(cx.model);
         alarms.note_refusals(deltas, cx.model);
         workspace.composers.keep_refused_edits(deltas, cx, out);
+        workspace.composers.follow_unsent_edits(deltas, cx.model);
         workspace.composers.note_deleted_rooms(deltas, cx.model, out);
         notifier.note_unread(cx);
+        self.session.downloads.stop_playing_deleted(deltas, &self.model, &mut self.out);
         self.apply(deltas);
 
         self.session.downloads.handle_changes(deltas, &mut self.out);
@@ -156,6 +158,7 @@ impl App {
     /// Offers an answer to all parts. At most one of them holds its request.
     pub(super) fn deliver(&mut self, id: RequestId, outcome: Outcome) {
         let is_write = self.out.finish(id);
+        let forwarded_to = self.out.take_forward(id);
         let mut reply = Reply::new(id, outcome);
         let was_login_loading = self.is_login_loading();
         let has_new_about = self.about.handle_reply(&mut reply).is_some();
@@ -174,7 +177,13 @@ impl App {
         login.handle_reply(&mut reply, cx, out);
         workspace.handle_reply(&mut reply, cx, out);
         match reply.into_unclaimed() {
-            Some(Err(failure)) if is_write && failure != Failure::Cancelled => out.notice(strings::notice(&failure)),
+            Some(Err(failure)) if is_write && failure != Failure::Cancelled => {
+                let why = strings::notice(&failure);
+                out.notice(match forwarded_to {
+                    Some(to) => strings::not_forwarded_to(&people::recipient_name(cx.model, &to), &why),
+                    None => why,
+                });
+            }
             Some(_) | None => {}
         }
     }

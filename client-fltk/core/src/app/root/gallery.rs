@@ -12,7 +12,7 @@ use crate::model::{Attachment, Blob};
 
 /// Most previews that are loaded for a list on the panel. A fixed limit is needed because the panel does not report
 /// which rows are visible.
-const PANEL_PREVIEWS_MAX: usize = 64;
+const PANEL_PREVIEWS_MAX: usize = 200;
 
 /// The pictures of the open conversation that are in memory, and those on the panel.
 #[derive(Debug, Clone, Copy)]
@@ -68,6 +68,11 @@ impl<'a> Gallery<'a> {
         let (row_id, file) = self.find_viewed()?;
         let group = row_id.map_or(&[][..], |row_id| self.in_row(row_id));
         Some(self.cx.cards().viewed(file, group, row_id.and_then(RowId::outbox_key)))
+    }
+
+    /// The action that jumps to the message of the picture in the viewer, if that was opened from a list.
+    pub fn show_in_conversation(self) -> Option<Action> {
+        self.panel.message_with(self.viewed?).map(Action::from)
     }
 
     /// The action that shows the next or the previous picture in the viewer; `None` if there is none.

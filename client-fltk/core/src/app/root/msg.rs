@@ -40,6 +40,8 @@ pub enum Msg {
     },
     /// The messages in this range of numbers are in or near the viewport, so that others may be dropped from memory.
     Viewing {
+        /// The pane of that viewport.
+        pane: chat::Pane,
         /// Number of the first message in the range.
         first: u64,
         /// Number of the last message in the range.

@@ -4,7 +4,7 @@ use super::workspace::{Top, Workspace};
 use crate::app::base::{CacheUpdate, Cmd, Destination, Output, Place, Question, Route, Scope, Screen, Tab};
 use crate::app::chat::Chat;
 use crate::app::context::Context;
-use crate::app::describe::{conversations, messages};
+use crate::app::describe::conversations;
 use crate::app::panel::{Panel, Unsaved};
 use crate::app::settings::Settings;
 use crate::app::{composer, strings};
@@ -76,7 +76,9 @@ impl Workspace {
         let why_not = match *destination {
             Destination::Screen(ref screen) => return Panel::is_possible(screen, self.conversation(), cx.model),
             Destination::Thread(number) => {
-                return self.conversation().is_some_and(|id| messages::find(cx.model, id, number).is_some());
+                // A thread outlives its first message.
+                let open = self.conversation().and_then(find);
+                return open.is_some_and(|found| (found.cleared + 1..=found.last_number).contains(&number));
             }
             Destination::Conversation(id) if find(id).is_none() => strings::CONVERSATION_HIDDEN.tr(),
             Destination::Message { conversation, number }
@@ -170,12 +172,7 @@ impl Workspace {
                 self.close_thread(out);
                 self.open_conversation(id, cx, out);
             }
-            Destination::Thread(root) => {
-                if let Some(chat) = &mut self.chat {
-                    chat.open_thread(root, cx.model, out);
-                    self.composers.follow_thread(Some(root));
-                }
-            }
+            Destination::Thread(root) => self.open_thread(root, cx.model, out),
             // `App::go` has replaced every contact with its conversation.
             Destination::Contact(_) => {}
             Destination::Guess { best, name } => {
@@ -248,11 +245,11 @@ impl Workspace {
 
     fn open_message(&mut self, conversation: u64, number: u64, cx: Context<'_>, out: &mut Output) {
         self.keep_position();
-        if !self.chat.as_ref().is_some_and(|chat| chat.id == conversation && chat.is_in_thread(number)) {
+        if self.conversation() != Some(conversation) || self.is_outside_thread(number) {
             self.close_thread(out);
         }
         self.open_conversation(conversation, cx, out);
-        if let Some(chat) = &mut self.chat {
+        if let Some(chat) = self.top_chat_mut() {
             chat.jump_to(number, cx.model, out);
         }
     }
@@ -285,7 +282,7 @@ impl Workspace {
 
     /// Opens the conversation `step` rows further down the list.
     pub(super) fn open_neighbour(&mut self, step: i32, cx: Context<'_>, out: &mut Output) {
-        let listed = self.sidebar_view(cx).conversations();
+        let listed = self.sidebar_view(cx).shown_conversations();
         let current = listed.iter().position(|&id| Some(id) == self.conversation());
         let index = current.map_or(Some(0), |current| current.checked_add_signed(step as isize));
         if let Some(&id) = index.and_then(|index| listed.get(index)) {
@@ -306,15 +303,16 @@ impl Workspace {
         self.dismiss_question_of_chat();
         self.emoji_picker = None;
         self.composers.hide(cx.model, out);
+        self.thread = None;
         if let Some(chat) = self.chat.take() {
-            self.positions.insert(Place::of_conversation(chat.id), chat.position_outside_thread());
+            self.positions.insert(Place::of_conversation(chat.id), chat.position.get());
         }
     }
 
     /// Notes the scroll position of the place that the user is about to leave.
     fn keep_position(&mut self) {
         if let Some(chat) = &self.chat {
-            self.positions.insert(chat.place(), chat.position_outside_thread());
+            self.positions.insert(chat.place(), chat.position.get());
         }
     }
 
@@ -328,7 +326,7 @@ impl Workspace {
             }
             Some(Top::Viewer) => self.viewed = None,
             Some(Top::Notice) => self.notice = None,
-            Some(Top::Selecting) => self.chat.iter_mut().for_each(Chat::end_selection),
+            Some(Top::Selecting) => self.top_chat_mut().into_iter().for_each(Chat::end_selection),
             Some(Top::Completion) => self.composers.close_completion(),
             Some(Top::Emoji) => self.close_emoji_picker(out),
             Some(Top::Search) => {

@@ -223,7 +223,7 @@ fn notification(found: &Conversation, due: Due, deltas: &[Delta], cx: Context<'_
     let held = found.messages.get(&due.number).or(found.newest().filter(|newest| newest.number == due.number));
     let edit = deltas.iter().filter_map(edit_in).rfind(|(id, edit)| *id == found.id && edit.number == due.number);
     let content = held
-        .map(|message| (message.sender, messages::excerpt_of(message)))
+        .map(|message| (message.sender, messages::excerpt_of(cx.model, message)))
         .or_else(|| edit.map(|(_, edit)| (edit.sender, messages::excerpt(&edit.text))));
     let body = match content {
         Some((sender, excerpt)) if !preferences.hides_text => messages::preview(cx.model, found.id, sender, excerpt),

@@ -63,10 +63,8 @@ impl App {
                 workspace.positions.extend(positions);
                 out.act(CacheUpdate::Searched(searched));
             }
-            Msg::Viewing { first, last } => {
-                if let Some(chat) = &mut self.session.workspace.chat {
-                    chat.evict_distant(first, last, &mut self.model);
-                }
+            Msg::Viewing { pane, first, last } => {
+                self.session.workspace.handle_viewing(pane, (first, last), &mut self.model);
             }
 
             Msg::ChangeServer => self.server_page = Some(String::new()),

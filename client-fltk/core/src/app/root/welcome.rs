@@ -86,7 +86,7 @@ impl App {
     pub fn welcome(&self) -> Option<Welcome> {
         let cx = self.cx();
         let workspace = &self.session.workspace;
-        if workspace.chat.as_ref().is_some_and(|chat| chat.thread().is_some()) {
+        if workspace.thread.is_some() {
             return None;
         }
         let open = self.conversation();

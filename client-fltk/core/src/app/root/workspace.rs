@@ -7,7 +7,7 @@ use crate::app::base::{
     CONFIRM_DELAY_MS, Cmd, Compose, Destination, EmojiTarget, Output, Place, Position, Question, QuitLoss, Reply, Tab,
     Task,
 };
-use crate::app::chat::{self, Chat, OpenChat};
+use crate::app::chat::{self, Chat, OpenChat, Pane};
 use crate::app::composer::{self, Composers};
 use crate::app::context::Context;
 use crate::app::emoji_picker::{self, EmojiPicker};
@@ -26,6 +26,8 @@ const TOAST_MS: u64 = 2_000;
 pub(super) struct Workspace {
     pub(super) sidebar: Sidebar,
     pub(super) chat: Option<Chat>,
+    /// The open thread of that conversation.
+    pub(super) thread: Option<Chat>,
     pub(super) composers: Composers,
     pub(super) emoji_picker: Option<EmojiPicker>,
     pub(super) panel: Panel,
@@ -98,7 +100,7 @@ pub enum Top {
     Settings,
     /// A reply or an edit in the composer.
     Composing,
-    /// A thread, in place of the other messages of the conversation.
+    /// A thread, beside the conversation or in its place.
     Thread,
     /// The open conversation.
     Chat,
@@ -111,7 +113,33 @@ impl Workspace {
     }
 
     pub(super) fn open_chat<'a>(&'a self, cx: Context<'a>) -> Option<OpenChat<'a>> {
-        Some(OpenChat { chat: self.chat.as_ref()?, composer: self.composers.shown()?, cx })
+        self.chat_in(Pane::Top, cx)
+    }
+
+    pub(super) fn chat_in<'a>(&'a self, pane: Pane, cx: Context<'a>) -> Option<OpenChat<'a>> {
+        let has_space = cx.device.is_wide && !self.panel.is_open() && self.settings.is_none();
+        let chat = match pane {
+            Pane::Top => self.top_chat()?,
+            Pane::Beside => self.chat.as_ref().filter(|_| self.thread.is_some() && has_space)?,
+        };
+        Some(OpenChat { chat, composer: self.composers.shown()?, cx, pane })
+    }
+
+    fn top_chat(&self) -> Option<&Chat> {
+        self.thread.as_ref().or(self.chat.as_ref())
+    }
+
+    pub(super) fn top_chat_mut(&mut self) -> Option<&mut Chat> {
+        self.thread.as_mut().or(self.chat.as_mut())
+    }
+
+    fn chats(&mut self) -> impl Iterator<Item = &mut Chat> {
+        self.chat.iter_mut().chain(&mut self.thread)
+    }
+
+    /// Whether a thread is open that lacks the message with this number.
+    pub(super) fn is_outside_thread(&self, number: u64) -> bool {
+        self.thread.as_ref().is_some_and(|thread| !thread.is_in_thread(number))
     }
 
     pub(super) fn sidebar_view<'a>(&'a self, cx: Context<'a>) -> SidebarView<'a> {
@@ -119,7 +147,12 @@ impl Workspace {
     }
 
     pub(super) fn gallery<'a>(&'a self, cx: Context<'a>) -> Gallery<'a> {
-        Gallery { chat: self.open_chat(cx), panel: &self.panel, viewed: self.viewed, cx }
+        Gallery {
+            chat: self.chat_in(Pane::Beside, cx).or_else(|| self.open_chat(cx)),
+            panel: &self.panel,
+            viewed: self.viewed,
+            cx,
+        }
     }
 
     pub(super) fn tab(&self) -> Tab {
@@ -138,14 +171,14 @@ impl Workspace {
             (Top::Question, count(self.question.is_some())),
             (Top::Viewer, count(self.viewed.is_some())),
             (Top::Notice, count(self.notice.is_some())),
-            (Top::Selecting, count(self.chat.as_ref().is_some_and(|chat| chat.selecting))),
+            (Top::Selecting, count(self.top_chat().is_some_and(|chat| chat.selecting))),
             (Top::Completion, count(composer.is_some_and(|composer| composer.completion().is_some()))),
             (Top::Emoji, count(self.emoji_picker.is_some())),
             (Top::Search, count(!self.sidebar.search_text().is_empty())),
             (Top::Panel, self.panel.depth()),
             (Top::Settings, count(self.settings.is_some())),
             (Top::Composing, count(composer.is_some_and(|composer| *composer.mode() != Composing::New))),
-            (Top::Thread, count(self.chat.as_ref().and_then(Chat::thread).is_some())),
+            (Top::Thread, count(self.thread.is_some())),
             (Top::Chat, count(self.chat.is_some())),
         ];
         layers.into_iter().flat_map(|(layer, count)| std::iter::repeat_n(layer, count)).collect()
@@ -176,7 +209,15 @@ impl Workspace {
     }
 
     pub(super) fn update_chat(&mut self, input: chat::Input, cx: Context<'_>, out: &mut Output) {
-        if let Some(chat) = &mut self.chat {
+        // A selection belongs to one pane, whose header it replaces.
+        if let chat::Input::StartSelection(Some(number)) | chat::Input::Toggle(number) = input
+            && self.is_outside_thread(number)
+        {
+            self.close_thread(out);
+        }
+        if let (chat::Input::Beside(_), Some(chat), Some(_)) = (&input, &mut self.chat, &self.thread) {
+            out.beside(|out| chat.update(input, cx, out));
+        } else if let Some(chat) = self.top_chat_mut() {
             chat.update(input, cx, out);
         }
     }
@@ -223,12 +264,30 @@ impl Workspace {
         }
     }
 
-    /// Returns from a thread to its conversation.
+    /// Shows the thread that begins with the message `root`, from its beginning.
+    pub(super) fn open_thread(&mut self, root: u64, model: &Model, out: &mut Output) {
+        let Some(chat) = &mut self.chat else { return };
+        chat.end_selection();
+        self.thread = Some(chat.open_thread(root, model, out));
+        self.composers.follow_thread(Some(root));
+        out.push(Cmd::ShowMessage(root));
+    }
+
+    /// Returns from a thread to where the user was in its conversation.
     pub(super) fn close_thread(&mut self, out: &mut Output) {
-        if let Some(chat) = &mut self.chat {
-            chat.close_thread(out);
+        if let (Some(_), Some(chat)) = (self.thread.take(), &self.chat) {
+            out.push(chat.position.get().map_or(Cmd::ShowNewest, Cmd::ShowAt));
         }
         self.composers.follow_thread(None);
+    }
+
+    /// Handles [`Msg::Viewing`](super::Msg::Viewing).
+    pub(super) fn handle_viewing(&mut self, pane: Pane, (first, last): (u64, u64), model: &mut Model) {
+        let Some(chat) = &mut self.chat else { return };
+        if pane == Pane::Beside || self.thread.is_none() {
+            chat.set_viewport(first, last);
+        }
+        chat.evict_distant(self.thread.as_mut(), model);
     }
 
     pub(super) fn copy(&mut self, text: Text, confirmation: &'static str, now_ms: u64, out: &mut Output) {
@@ -253,6 +312,12 @@ impl Workspace {
         // In a narrow window the panel covers the composer, so it has to close for the user to write the reply.
         if matches!(change, Compose::Reply(_)) && !cx.device.is_wide {
             out.act(Destination::Panel(0));
+        }
+        if let Compose::Reply(number) | Compose::Edit(number) = change
+            && self.chat_in(Pane::Beside, cx).is_some()
+            && self.is_outside_thread(number)
+        {
+            self.close_thread(out);
         }
         self.composers.compose(change, cx, out);
     }
@@ -296,7 +361,7 @@ impl Workspace {
             |asked: &mut Asked| !asked.question.is_destructive() || cx.now_ms >= asked.asked_ms + CONFIRM_DELAY_MS;
         let Some(Asked { question, .. }) = self.question.take_if(may_confirm) else { return };
         out.push(Cmd::FocusTop);
-        match (question, &mut self.chat) {
+        match (question, self.thread.as_mut().or(self.chat.as_mut())) {
             (Question::Delete(numbers), Some(chat)) => {
                 chat.end_selection();
                 out.send(Command::delete(chat.id, numbers));
@@ -373,7 +438,7 @@ impl Workspace {
 
     pub(super) fn handle_reply(&mut self, reply: &mut Reply, cx: Context<'_>, out: &mut Output) {
         self.sidebar.handle_reply(reply);
-        if let Some(chat) = &mut self.chat {
+        for chat in self.chats() {
             chat.handle_reply(reply, cx.model, out);
         }
         if let Some(effect) = self.composers.handle_reply(reply, cx, out) {
@@ -387,7 +452,7 @@ impl Workspace {
 
     pub(super) fn handle_connected(&mut self, cx: Context<'_>, out: &mut Output) {
         self.sidebar.handle_connected(cx.model, out);
-        if let Some(chat) = &mut self.chat {
+        for chat in self.chats() {
             chat.handle_connected(cx.model, out);
         }
         self.composers.handle_connected(out);
@@ -434,10 +499,10 @@ impl Workspace {
             self.close_chat(cx, out);
             out.notice(strings::room_deleted_notice(&name));
         }
-        if let Some(chat) = &mut self.chat {
+        for chat in self.chats() {
             chat.handle_changes(deltas, cx.model, out);
         }
-        if self.chat.as_ref().is_some_and(|chat| chat.is_thread_gone(cx.model)) {
+        if self.thread.as_ref().is_some_and(|thread| thread.is_thread_gone(cx.model)) {
             self.close_thread(out);
         }
         self.composers.handle_changes(deltas, cx, out);
@@ -469,6 +534,7 @@ impl Workspace {
         self.dismiss_question_of_chat();
         self.emoji_picker.take_if(|picker| picker.target() != EmojiTarget::Composer);
         self.composers.follow_thread(None);
+        self.thread = None;
         self.chat = Some(Chat::open(conversation, cx.model, out));
     }
 

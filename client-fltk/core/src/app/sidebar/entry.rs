@@ -56,7 +56,7 @@ impl LastMessage {
         }
         let message = model.newest_shown(found)?;
         let delivery = (message.sender == model.me()).then(|| model.delivery(found.id, message.number));
-        let preview = messages::preview(model, found.id, message.sender, messages::excerpt_of(message));
+        let preview = messages::preview(model, found.id, message.sender, messages::excerpt_of(model, message));
         Some(Self { preview, time_ms: message.time_ms, delivery })
     }
 }
@@ -109,7 +109,7 @@ impl SidebarView<'_> {
         has_call.then(|| strings::CALL_IN_PROGRESS.to_string())
     }
 
-    fn is_muted(self, id: u64) -> bool {
+    pub(super) fn is_muted(self, id: u64) -> bool {
         notifications::level(self.cx.model, id, self.cx.now_ms) != NotifyLevel::All
     }
 
@@ -117,6 +117,7 @@ impl SidebarView<'_> {
     pub fn accessible_label(self, row: Listed<'_>) -> String {
         match row {
             Listed::Conversation(id) => self.conversation_label(id),
+            Listed::Section(head) => format!("{}, {}", head.title(), head.count),
             Listed::Heading(words) => words.to_owned(),
             Listed::Person(person) if self.cx.model.is_online(person.user) => {
                 format!(
@@ -149,7 +150,7 @@ impl SidebarView<'_> {
             self.is_muted(id).then(|| strings::MUTED_TAG.to_string()),
             self.call(id),
             has_draft.then(|| strings::DRAFT_TAG.to_string()),
-            last.map(|last| messages::preview(model, id, last.sender, messages::excerpt_of(last))),
+            last.map(|last| messages::preview(model, id, last.sender, messages::excerpt_of(model, last))),
         ];
         Vec::from_iter(parts.into_iter().flatten().filter(|part| !part.is_empty())).join(", ")
     }

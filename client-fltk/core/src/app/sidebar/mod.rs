@@ -6,8 +6,10 @@
 
 mod entry;
 mod menus;
+mod sections;
 mod state;
 
 pub use entry::ListEntry;
 pub use menus::{main_menu, start_menu};
+pub use sections::SectionHead;
 pub use state::{Input, Listed, Sidebar, SidebarView};

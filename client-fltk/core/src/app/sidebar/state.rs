@@ -5,6 +5,7 @@
 use wire::limits::NAME_CHARS_MAX;
 use wire::names::found_by;
 
+use super::sections::SectionHead;
 use crate::app::base::{Destination, Output, Reply, Request, Screen};
 use crate::app::calls::CallsPart;
 use crate::app::composer::Composers;
@@ -12,7 +13,7 @@ use crate::app::context::Context;
 use crate::app::describe::{conversations, people};
 use crate::app::strings;
 use crate::command::{Answer, Command, Failure, ListedRoom};
-use crate::model::{Contact, Model, Person};
+use crate::model::{Contact, Model, Person, Section};
 
 /// People on one page of a search.
 const PEOPLE_PAGE: u64 = 50;
@@ -28,6 +29,7 @@ const KNOWN_PEOPLE_MAX: usize = 10;
 pub struct Sidebar {
     /// True if it lists people only.
     shows_people: bool,
+    pub(super) shows_only_unread: bool,
     search: Search,
 }
 
@@ -57,6 +59,10 @@ pub enum Input {
     Submit,
     /// The user wants the next page of people.
     MorePeople,
+    /// The user folds (true) or unfolds a section.
+    Fold(Section, bool),
+    /// The user turns the filter for unread conversations on or off.
+    ToggleUnread,
     /// The user has chosen a row that leads elsewhere.
     Go(Destination),
 }
@@ -66,6 +72,8 @@ pub enum Input {
 pub enum Listed<'a> {
     /// Conversation, by its id.
     Conversation(u64),
+    /// The row that folds or unfolds the conversations below it.
+    Section(SectionHead),
     /// Heading above what a search has found.
     Heading(&'static str),
     /// Person that a search has found.
@@ -86,6 +94,7 @@ impl<'a> Listed<'a> {
             Self::Person(person) => Input::Go(Destination::Contact(Contact::Person(person.clone()))),
             Self::Room(room) => Input::Go(Destination::Screen(Screen::preview(room))),
             Self::More(_) => Input::MorePeople,
+            Self::Section(head) => Input::Fold(head.section, !head.is_folded),
             Self::Messages(text) => Input::Go(Destination::SearchMessages(text.into())),
             Self::Heading(_) => return None,
         })
@@ -96,7 +105,7 @@ impl<'a> Listed<'a> {
         match self {
             Self::Conversation(id) => model.peer(id),
             Self::Person(person) => Some(person),
-            Self::Room(_) | Self::Heading(_) | Self::More(_) | Self::Messages(_) => None,
+            Self::Room(_) | Self::Section(_) | Self::Heading(_) | Self::More(_) | Self::Messages(_) => None,
         }
     }
 
@@ -157,6 +166,8 @@ impl Sidebar {
             Input::Submit => SidebarView { sidebar: self, composers, calls: None, cx }.submit(out),
             Input::MorePeople if self.search.people_request.is_waiting() => {}
             Input::MorePeople => self.ask_people(out),
+            Input::Fold(section, is_folded) => _ = out.send_quietly(Command::Fold(section, is_folded)),
+            Input::ToggleUnread => self.shows_only_unread = !self.shows_only_unread,
             Input::Go(destination) => out.act(destination),
         }
     }
@@ -259,7 +270,7 @@ impl<'a> SidebarView<'a> {
             return self.people(&[]);
         }
         if text.is_empty() {
-            return self.conversations().into_iter().map(Listed::Conversation).collect();
+            return self.in_sections();
         }
         let conversations = self.matching_conversations();
         let mut listed = Vec::from_iter(conversations.iter().copied().map(Listed::Conversation));
@@ -334,12 +345,13 @@ impl<'a> SidebarView<'a> {
         });
         let has_all_people = search.total.is_some_and(|total| total <= search.found.len() as u64);
         let is_complete = has_all_people && !search.rooms_request.is_waiting();
-        let has_namesake = people::with_display_name(listed.iter().filter_map(|row| row.person(model)), name).is_some();
+        let has_person_of_that_name =
+            people::with_display_name(listed.iter().filter_map(|row| row.person(model)), name).is_some();
         // A user name is unique, but anybody can give a room the name of a person.
         let is_certain = match exact[..] {
             [] => is_complete,
             [only] if only.person(model).is_some() => true,
-            [_] => is_complete && !has_namesake,
+            [_] => is_complete && !has_person_of_that_name,
             _ => false,
         };
         let needs_check = !is_certain && (1..=NAME_CHARS_MAX).contains(&name.chars().count());
@@ -364,6 +376,7 @@ impl<'a> SidebarView<'a> {
             (_, false) => strings::NO_MATCHES.tr(),
             (true, true) => strings::NOBODY_ELSE.tr(),
             (false, true) if !self.is_loaded() => strings::LOADING.tr(),
+            (false, true) if self.shows_only_unread() && !self.is_new_user() => strings::NOTHING_UNREAD.tr(),
             (false, true) => strings::NO_CONVERSATIONS_YET.tr(),
         };
         why.to_owned()

@@ -629,3 +629,7 @@ pub fn audit_entry(entry: &AuditEntry<'_>) -> String {
         None => i18n::translate(key(sentence.singular), &[&values[..], &[("count", &entry.value)]].concat()),
     }
 }
+
+pub const SEARCH_AUDIT_LOG: Text = text!("Search the audit log");
+pub const AUDIT_ACCOUNTS: Text = text!("Accounts");
+pub const AUDIT_ALARMS: Text = text!("Alarms");

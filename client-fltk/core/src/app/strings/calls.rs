@@ -58,6 +58,7 @@ pub const STARTED_A_CALL: Text = text!("Started a call");
 pub const OUTGOING_CALL: Text = text!("Outgoing call");
 pub const INCOMING_CALL: Text = text!("Incoming call");
 pub const UNANSWERED_CALL: Text = text!("Unanswered call");
+pub const DECLINED_CALL: Text = text!("Declined call");
 pub const MISSED_CALL: Text = text!("Missed call");
 
 pub const START_MEETING: Text = text!("Start a meeting");

@@ -184,3 +184,7 @@ pub fn forwarded_excerpt(text: &dyn Display) -> String {
     // An excerpt may have isolates of its own, which a value would lose.
     format!("[{}] {text}", super::FORWARDED)
 }
+
+pub const FAVOURITES: Text = text!("Favourites");
+pub const ONLY_UNREAD: Text = text!("Show only unread");
+pub const NOTHING_UNREAD: Text = text!("You have read everything.");

@@ -57,6 +57,13 @@ pub fn link_for_other_account(name: &dyn Display) -> String {
     tr!("You are already logged in as @{name}. To use this link for another account, log out first.", name)
 }
 
+pub fn link_on_used_device(name: &dyn Display) -> String {
+    tr!(
+        "This device holds the messages of @{name}. To use this link for another account, remove them with Log out.",
+        name
+    )
+}
+
 pub fn link_unchecked(why: &dyn Display) -> String {
     tr!("The link cannot be checked. {why}", why)
 }

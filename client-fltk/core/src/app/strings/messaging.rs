@@ -104,6 +104,15 @@ pub const SEND: Text = text!("Send");
 pub const SENT: Text = text!("Sent");
 pub const FORWARDED: Text = text!("Forwarded");
 pub const PINNED: Text = text!("Pinned");
+pub const WILL_BE_DELETED: Text = text!("Will be deleted");
+pub const WILL_BE_PINNED: Text = text!("Will be pinned");
+pub const WILL_BE_UNPINNED: Text = text!("Will be unpinned");
+pub const CANCEL_DELETION: Text = text!("Cancel deletion");
+pub const CANCEL_EDIT: Text = text!("Cancel edit");
+pub const CANCEL_PIN: Text = text!("Cancel pinning");
+pub const CANCEL_UNPIN: Text = text!("Cancel unpinning");
+pub const STILL_BEING_SENT: Text = text!("The message is on its way. Press Enter again once it has arrived.");
+pub const FIRST_MESSAGE_DELETED: Text = text!("The first message was deleted");
 pub const FORWARDED_AND_PINNED: Text = text!("Forwarded · Pinned");
 pub const PIN_MESSAGE: Text = text!(context: "verb", "Pin");
 pub const UNPIN_MESSAGE: Text = text!("Unpin");
@@ -242,3 +251,19 @@ pub const FORMAT_STRIKETHROUGH: Text = text!("Strikethrough (Ctrl+Shift+X)");
 pub const FORMAT_CODE: Text = text!("Code (Ctrl+Shift+M)");
 pub const FORMAT_QUOTE: Text = text!(context: "formatting", "Quote");
 pub const DATE_HINT: Text = text!("year-month-day");
+
+pub fn not_forwarded_to(name: &dyn Display, why: &dyn Display) -> String {
+    tr!("Not forwarded to {name}. {why}", name, why)
+}
+
+pub const CONVERSATION_FILTER: Text = text!("Conversation");
+pub const FIND_CONVERSATION: Text = text!("Find a conversation");
+pub const WITH_FILES: Text = text!("With files");
+pub const LAST_WEEK: Text = text!("Last 7 days");
+pub const LAST_MONTH: Text = text!("Last 30 days");
+pub const SEARCH_THIS_DAY: Text = text!("Search this day");
+pub const SEARCH_FILES: Text = text!("Search files");
+pub const ALL_FILES: Text = text!(context: "files", "All");
+pub const PICTURES: Text = text!("Pictures");
+pub const OTHER_FILES: Text = text!("Other files");
+pub const SHOW_IN_CONVERSATION: Text = text!("Show in conversation");

@@ -50,6 +50,8 @@ pub const ANNOUNCEMENTS_ONLY: Text = text!("Announcements only");
 pub const ANNOUNCEMENTS_ABOUT: Text = text!("Only moderators and owners can post.");
 pub const CREATE_ROOM: Text = text!("Create room");
 pub const ARCHIVED_ABOUT: Text = text!("This room is archived, so nobody can post in it.");
+pub const DEFAULT_ROOM_STAYS: Text =
+    text!("New accounts join this room. It stays public and open until an administrator chooses another one.");
 pub const OWNERS_CHANGE_OTHER_SETTINGS: Text = text!("Only owners change the other settings.");
 pub const KEEP_EDITING: Text = text!("Keep editing");
 pub const DISCARD_CHANGES: Text = text!("Discard changes");

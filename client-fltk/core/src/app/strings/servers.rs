@@ -136,3 +136,7 @@ pub fn backup_received(size: &dyn Display) -> String {
 pub fn backup_file_name(now_ms: u64) -> String {
     super::time::local(now_ms).format("samira-backup-%Y-%m-%d.zip").to_string()
 }
+
+pub const SERVER_NEEDS_ATTENTION: Text = text!("Needs attention");
+pub const SHOW_COMMANDS: Text = text!("Show commands for whoever runs the servers");
+pub const NEEDS_OPERATOR: Text = text!("Whoever runs the servers has to do something.");

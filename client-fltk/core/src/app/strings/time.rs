@@ -190,6 +190,11 @@ pub fn parse_day(text: &str, later_days: u64) -> Option<u64> {
     start.timestamp_millis().try_into().ok()
 }
 
+/// The day of a time, as [`parse_day`] reads it in every language.
+pub fn typed_day(ms: u64) -> String {
+    date(ms).to_string()
+}
+
 #[cfg(test)]
 mod tests {
     use i18n::{Locale, Region};

@@ -282,15 +282,46 @@ fn retention_cannot_be_confirmed_without_a_current_count() {
     assert_eq!(window.answer_write(Ok(Answer::Done)).app.panel().screen(), Some(&Screen::RoomSettings));
 }
 
+fn below_chips(window: &Window) -> Vec<String> {
+    let rows = window.form().rows.into_iter();
+    rows.filter(|row| !matches!(row.kind, RowKind::Chip(_))).map(|row| row.label).collect()
+}
+
+#[test]
+fn audit_log_is_searched_to_its_end_and_filtered_by_topic() {
+    let entry = |id, act: AdminAct| AuditEntry { id, time_ms: START_MS, act: act.number(), ..AuditEntry::default() };
+    let newer = || Ok(Answer::Audit(page(vec![entry(9, AdminAct::RaiseAlarm)], true)));
+    let older = || Ok(Answer::Audit(page(vec![entry(8, AdminAct::DownloadBackup)], false)));
+    let mut window = at("Audit log");
+    window.fill(Field::Filter, "BACKUP").answer_last(newer());
+    assert_matches!(window.reads()[..], [Request::Audit(request::Before { before: 9, .. })]);
+    assert_matches!(&below_chips(window.answer_last(older()))[..], [_day, only] if only.contains("backup"));
+
+    window.fill(Field::Filter, "").choose("Alarms").answer_last(newer()).answer_last(older());
+    assert_matches!(&below_chips(&window)[..], [_day, only] if only.contains("alarm"));
+}
+
+#[test]
+fn default_room_offers_nothing_that_would_be_refused() {
+    let mut window = Window::in_room(Role::Owner);
+    let offers = |window: &Window| ["Public", "Archive room…", "Delete room…"].map(|label| window.has(label));
+    assert_eq!(offers(window.input(Screen::RoomSettings)), [true; 3]);
+    window.set_policy(Policy { default_room: CHAT, ..policy(SignupMode::Open) });
+    assert_eq!(offers(&window), [false; 3]);
+}
+
 #[test]
 fn audit_log_has_loading_offline_and_further_pages() {
     let entry = |id| AuditEntry { id, time_ms: START_MS, act: 90 + id, ..AuditEntry::default() };
     let mut window = at("Audit log");
-    assert_eq!(window.labels(), ["Loading…"]);
-    assert_eq!(window.answer_last(offline()).labels(), ["This list loads when the connection is back.", "Try again"]);
+    assert_eq!(below_chips(&window), ["Loading…"]);
+    assert_eq!(
+        below_chips(window.answer_last(offline())),
+        ["This list loads when the connection is back.", "Try again"]
+    );
     window.choose("Try again").answer_last(Ok(Answer::Audit(page(vec![entry(9), entry(8)], true))));
     assert_matches!(window.choose("Show more").reads()[..], [Request::Audit(request::Before { before: 8, .. })]);
-    let labels = window.answer_last(Ok(Answer::Audit(page(vec![entry(7)], false)))).labels();
+    let labels = below_chips(window.answer_last(Ok(Answer::Audit(page(vec![entry(7)], false)))));
     assert_eq!(
         labels,
         ["Today", "An operator did action 99", "An operator did action 98", "An operator did action 97"]

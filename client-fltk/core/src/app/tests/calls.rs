@@ -3,7 +3,7 @@
 use std::assert_matches;
 
 use wire::v2::Code;
-use wire::v2::call::{CALL_TEXT, EndCause, MISSED_CALL_TEXT, OwnedSignal, SignalKind};
+use wire::v2::call::{CALL_TEXT, CallOutcome, EndCause, MISSED_CALL_TEXT, OwnedSignal, SignalKind};
 
 use super::window::{Window, disconnected, empty, lab, pushed, refused, room};
 use crate::admin::Policy;
@@ -287,6 +287,21 @@ fn own_call_is_previewed_as_in_the_history_and_cannot_be_edited() {
     window.receive([pushed(Message { text: MISSED_CALL_TEXT.into(), ..message(1, ME) })]);
     assert_eq!(window.app.sidebar().entry(CHAT).unwrap().preview, "📞 Unanswered call");
     assert!(window.chat().edit(RowId::Message(1)).is_none() && window.chat().edit_last().is_none());
+}
+
+#[test]
+fn history_shows_how_a_call_has_ended() {
+    let mut window = browser();
+    let outcomes = [
+        (ME, CallOutcome::Lasted(187), "Outgoing call · 3:07"),
+        (BO, CallOutcome::Lasted(3_725), "Incoming call · 1:02:05"),
+        (BO, CallOutcome::Declined, "Declined call"),
+    ];
+    for (number, (sender, outcome, shown)) in (1..).zip(outcomes) {
+        window.receive([pushed(Message { text: outcome.to_string().into(), ..message(number, sender) })]);
+        let entry = window.chat().call_entry(RowId::Message(number)).unwrap();
+        assert_eq!((&*entry.text, entry.is_missed), (shown, false));
+    }
 }
 
 #[test]

@@ -6,14 +6,15 @@ use std::iter::successors;
 use proptest::prelude::*;
 
 use super::window::{Window, disconnected, lab, link, offline, room_summary};
-use crate::app::chat::{Chat, Input, RowContent, RowId};
+use crate::app::chat::{Chat, Input, Pane, RowContent, RowId};
 use crate::app::describe::conversations::presence;
-use crate::app::describe::messages::{excerpt, preview};
+use crate::app::describe::messages::{excerpt, excerpt_of, preview};
 use crate::app::{Destination, Msg, Question};
 use crate::command::{Answer, Command};
-use crate::model::tests::{BO, CHAT, ME, message, model, read, streamed, summary};
+use crate::model::tests::{BO, CHAT, ME, message, model, person, read, streamed, summary};
 use crate::model::{
-    Account, Act, BLOCKED_MESSAGE, Delta, Link, LinkState, Message, MessageSource, Notice, Record, Role, Spans, Summary,
+    Account, Act, BLOCKED_MESSAGE, Delta, Details, Link, LinkState, Message, MessageSource, Notice, Person, Record,
+    References, Role, Spans, Summary,
 };
 
 pub(super) fn rows(window: &Window) -> Vec<RowId> {
@@ -86,13 +87,13 @@ fn view_limit_holds_missed_messages_back_but_not_live_ones() {
     let messages = |numbers: std::ops::RangeInclusive<u64>| numbers.map(RowId::Message);
     let mut window = Window::with_messages(10);
     set_view_limit(&mut window, 3).open(CHAT).receive([streamed(11, BO)]);
-    assert_eq!(rows(&window), Vec::from_iter(messages(1..=3).chain([RowId::Backlog, RowId::Message(11)])));
-    assert_eq!(window.chat().backlog_label(), "Show 3 more (7 waiting)");
+    assert_eq!(rows(&window), Vec::from_iter(messages(1..=3).chain([RowId::Backlog(0), RowId::Message(11)])));
+    assert_eq!(window.chat().backlog_label(RowId::Backlog(0)), "Show 3 more (7 waiting)");
     assert_eq!(window.input(Input::Seen(11)).asked(), [&Command::MarkRead { conversation: CHAT, upto: 3 }]);
 
-    assert_eq!(window.input(Input::ShowBacklog).chat().backlog_label(), "Show 3 more (4 waiting)");
-    assert_eq!(window.input(Input::ShowBacklog).chat().backlog_label(), "Show 1 more (1 waiting)");
-    assert_eq!(rows(window.input(Input::ShowBacklog)), Vec::from_iter(messages(1..=11)));
+    assert_eq!(window.input(Input::ShowBacklog(0)).chat().backlog_label(RowId::Backlog(0)), "Show 3 more (4 waiting)");
+    assert_eq!(window.input(Input::ShowBacklog(0)).chat().backlog_label(RowId::Backlog(0)), "Show 1 more (1 waiting)");
+    assert_eq!(rows(window.input(Input::ShowBacklog(0))), Vec::from_iter(messages(1..=11)));
 }
 
 #[test]
@@ -105,15 +106,24 @@ fn view_limit_holds_back_what_was_missed_during_an_outage() {
     let mut window = Window::with_messages(1);
     set_view_limit(&mut window, 3).open(CHAT);
     reconnect(&mut window, 2..=11);
-    assert_eq!(rows(&window), Vec::from_iter((1..=4).map(RowId::Message).chain([RowId::Backlog])));
-    assert_eq!(window.chat().backlog_label(), "Show 3 more (7 waiting)");
+    assert_eq!(rows(&window), Vec::from_iter((1..=4).map(RowId::Message).chain([RowId::Backlog(0)])));
+    assert_eq!(window.chat().backlog_label(RowId::Backlog(0)), "Show 3 more (7 waiting)");
     assert_eq!(window.input(Input::Seen(11)).asked(), [&Command::MarkRead { conversation: CHAT, upto: 4 }]);
 
     reconnect(&mut window, 12..=13);
-    assert_eq!(window.chat().backlog_label(), "Show 3 more (9 waiting)");
-    assert_eq!(rows(window.receive([streamed(14, BO)]))[4..], [RowId::Backlog, RowId::Message(14)]);
-    reconnect(&mut window, 15..=15);
-    assert!(rows(&window).contains(&RowId::Message(14)), "what was shown stays");
+    assert_eq!(window.chat().backlog_label(RowId::Backlog(0)), "Show 3 more (9 waiting)");
+    assert_eq!(rows(window.receive([streamed(14, BO)]))[4..], [RowId::Backlog(0), RowId::Message(14)]);
+
+    // What was shown stays, so a further outage leaves a second backlog.
+    reconnect(&mut window, 15..=19);
+    let shown = (14..=17).map(RowId::Message);
+    assert_eq!(
+        rows(&window)[4..],
+        Vec::from_iter([RowId::Backlog(0)].into_iter().chain(shown).chain([RowId::Backlog(1)]))
+    );
+    assert_eq!(window.chat().backlog_label(RowId::Backlog(1)), "Show 2 more (2 waiting)");
+    assert_eq!(rows(window.input(Input::ShowBacklog(1))).last(), Some(&RowId::Message(19)));
+    assert_eq!(window.chat().backlog_label(RowId::Backlog(0)), "Show 3 more (9 waiting)");
 }
 
 #[test]
@@ -124,7 +134,7 @@ fn backlog_that_is_not_on_the_device_is_fetched_one_step_at_a_time() {
     let first =
         Delta::Message { conversation: CHAT, message: message(1, BO), source: MessageSource::Next { after: 0 } };
     window.receive([first, Delta::Next { conversation: CHAT, last: 1, more: true }]).open(CHAT);
-    assert_eq!(rows(&window), [RowId::Message(1), RowId::Gap { after: 1, before: 4 }, RowId::Backlog]);
+    assert_eq!(rows(&window), [RowId::Message(1), RowId::Gap { after: 1, before: 4 }, RowId::Backlog(0)]);
     assert_eq!(window.chat().chat.page_end(&window.app.model, 2), 4);
     assert_eq!(
         window.input(Input::Need { before: 4 }).asked(),
@@ -153,7 +163,7 @@ fn eviction_keeps_viewport_and_newest_messages() {
     window.receive((1..=count).map(|number| streamed(number, BO))).receive([read(ME, count)]);
     window.input(Input::Need { before: count + 1 });
     window.answer_last(Ok(Answer::Messages { conversation: CHAT, messages: Vec::new(), more: false, stale: false }));
-    window.input(Msg::Viewing { first: 3_000, last: 3_020 });
+    window.input(Msg::Viewing { pane: Pane::Top, first: 3_000, last: 3_020 });
 
     let held = BTreeSet::from_iter(window.app.model.conversations[&CHAT].messages.keys().copied());
     assert!(held.contains(&3_000) && held.contains(&count) && held.len() < 3_000, "{}", held.len());
@@ -270,4 +280,15 @@ proptest! {
         prop_assert_eq!(&Vec::from_iter(down.iter().filter_map(|row| row.number())), &expected);
         prop_assert!(down.len() <= up.len() + 1);
     }
+}
+
+#[test]
+fn preview_names_whom_it_mentions_and_keeps_the_items_of_a_list_apart() {
+    let mut model = model();
+    model.apply(&Delta::Person(Person { nickname: "Bo Berg".into(), ..person(BO) }));
+    let references = References { mentions: vec![BO], ..References::default() };
+    let details = Details { references, ..Details::default() }.boxed();
+    let text = "@u2 bring\n- tape\n- glue".into();
+    let excerpt = excerpt_of(&model, &Message { text, details, ..message(1, ME) });
+    assert_eq!(excerpt, "@Bo Berg bring - tape; - glue");
 }

@@ -56,6 +56,14 @@ fn sending_queues_the_message_and_then_clears_the_draft() {
 }
 
 #[test]
+fn colour_codes_of_a_terminal_are_left_out() {
+    let mut window = Window::opened(1);
+    window.send("\x1b[1;31mfailed\x1b[0m: 3 tests");
+    let sent = Command::Write(Write::send(Target::Conversation(CHAT), "failed: 3 tests".into()));
+    assert!(window.asked().contains(&&sent));
+}
+
+#[test]
 fn text_typed_during_a_switch_stays_a_draft_of_its_conversation() {
     let mut window = Window::opened(1);
     window.receive([empty(CHAT + 1)]).open(CHAT + 1);
@@ -247,6 +255,42 @@ fn refused_message_can_be_edited_or_sent_again() {
     let draft = Command::Draft { conversation: CHAT, draft: "well\nno".into() };
     assert_eq!(window.asked(), [&draft, &Command::Discard { key: 3 }]);
     assert_eq!(window.written(), Some("well\nno"));
+}
+
+fn queued(key: u64, write: Write) -> Delta {
+    Delta::Queued(Outgoing { key, seq: 0, write, created_ms: 1, state: WriteState::Queued })
+}
+
+#[test]
+fn queued_message_is_edited_in_its_place() {
+    let write = |text: &str| Write::send(Target::Conversation(CHAT), text.into());
+    let mut window = Window::opened(1);
+    window.receive([queued(3, write("frist")), queued(4, write("second"))]).type_text("draft");
+    assert_eq!(window.choose_in_row_menu(RowId::Outgoing(3), strings::EDIT_UNSENT.tr()).written(), Some("frist"));
+    assert!(window.send("first").asked().contains(&&Command::Replace { key: 3, write: write("first") }));
+    assert_eq!(window.written(), Some("draft"));
+
+    // The connection returns during the next edit.
+    window.input(Compose::EditUnsent(4)).receive([Delta::WriteState { key: 4, seq: 1, state: WriteState::Sent }]);
+    assert!(window.send("2nd").writes().is_empty());
+    let stored = WriteState::Stored { conversation: CHAT, number: 2 };
+    window.receive([Delta::WriteState { key: 4, seq: 1, state: stored }]);
+    assert_eq!(window.send("2nd").writes(), [&Command::edit(CHAT, 2, "2nd", Vec::new())]);
+}
+
+#[test]
+fn queued_deletion_and_pin_are_shown_and_can_be_cancelled() {
+    let row = RowId::Message(1);
+    for (command, label, cancel) in [
+        (Command::delete(CHAT, vec![1]), strings::WILL_BE_DELETED, strings::CANCEL_DELETION),
+        (Command::pin_message(CHAT, 1, true), strings::WILL_BE_PINNED, strings::CANCEL_PIN),
+    ] {
+        let Command::Write(write) = command else { panic!("{command:?}") };
+        let mut window = Window::opened(1);
+        assert_eq!(window.receive([queued(3, write)]).chat().label(row), Some(label.tr()));
+        assert_eq!(window.choose_in_row_menu(row, cancel.tr()).asked(), [&Command::Discard { key: 3 }]);
+        assert_eq!(window.receive([Delta::Dropped { key: 3 }]).chat().label(row), None);
+    }
 }
 
 #[test]

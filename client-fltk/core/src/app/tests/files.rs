@@ -207,3 +207,22 @@ fn reply_whose_only_file_is_unreadable_does_not_make_the_next_message_a_reply() 
     window.input(Compose::Reply(1)).send("").input(Input::Prepared(PHOTO, Err(PrepareError::NotAFile)));
     assert_eq!(*window.chat().composer.mode(), Composing::New);
 }
+
+#[test]
+fn file_that_plays_elsewhere_stops_when_its_message_is_deleted() {
+    let voice = Attachment {
+        name: "a.ogg".into(),
+        content: Blob { file: 7, size: 5, ..Blob::default() },
+        ..Attachment::default()
+    };
+    let references = References { files: vec![voice.clone()], ..References::default() };
+    let details = crate::model::Details { references, ..Default::default() }.boxed();
+    let message = Message { details, ..message(2, ME) };
+    let mut window = Window::opened(1);
+    window.receive([Delta::Message { conversation: CHAT, message, source: MessageSource::Stream }]);
+    window.input(FileAction::Open(Box::new(voice))).input(crate::app::Destination::List);
+
+    let stops = |window: &Window| window.cmds.iter().any(|cmd| matches!(cmd, Cmd::Files(Task::Cancel(_))));
+    assert!(!stops(window.receive([Delta::Deleted { conversation: CHAT, number: 1 }])));
+    assert!(stops(window.receive([Delta::Deleted { conversation: CHAT, number: 2 }])));
+}

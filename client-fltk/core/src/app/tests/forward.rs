@@ -9,7 +9,7 @@ use crate::app::panel::{Field, RowKind};
 use crate::app::{Msg, Screen, strings};
 use crate::command::Command;
 use crate::model::tests::{BO, CHAT};
-use crate::model::{Act, Write};
+use crate::model::{Act, Delta, Forwarding, Outgoing, References, Refusal, Write, WriteState};
 
 fn forwarding() -> Window {
     let mut window = Window::opened(1);
@@ -18,7 +18,11 @@ fn forwarding() -> Window {
 }
 
 fn forward_to(user: u64) -> Command {
-    Command::forward((CHAT, 1), 0, user)
+    forward_of(1, user)
+}
+
+fn forward_of(number: u64, user: u64) -> Command {
+    Command::Write(Write::forward(account(user), (CHAT, number), format!("text {number}").into()))
 }
 
 fn listed(window: &Window) -> Vec<String> {
@@ -61,7 +65,10 @@ fn comment_follows_the_message_to_each_recipient() {
     let mut window = forwarding();
     window.choose("U2").fill(Field::Filter, "u9").choose("U90").fill(Field::Message, " see this ");
     assert!(window.writes().is_empty() && window.labels().iter().any(|label| label.starts_with("To: ")));
-    let comment_to = |user| Command::Write(Write::send(account(user), "see this".into()));
+    let references = References { forwarding: Some(Forwarding::Comment { copies: 1 }), ..References::default() };
+    let comment_to = |user| {
+        Command::Write(Write::Send { to: account(user), text: "see this".into(), references: references.clone() })
+    };
     assert_eq!(window.choose("Send").writes(), [&forward_to(BO), &comment_to(BO), &forward_to(90), &comment_to(90)]);
 }
 
@@ -70,8 +77,14 @@ fn refusal_is_shown_on_the_page_or_as_a_notice_once_that_is_closed() {
     let refusal = || refused(Code::NotAllowed, "you are blocked");
     assert!(forwarding().choose("U2").choose("Send").answer_write(refusal()).has("You are blocked."));
     let mut window = forwarding();
-    window.choose("U2").choose("Send").choose("Done").answer_write(refusal());
-    assert_eq!(window.app.notice(), Some("You are blocked."));
+    let Command::Write(write) = forward_to(BO) else { unreachable!() };
+    let queued = Delta::Queued(Outgoing { key: 1, seq: 0, write, created_ms: 1, state: WriteState::Queued });
+    window.choose("U2").choose("Send").choose("Done").receive([queued]);
+    assert_eq!(window.chat().label(RowId::Outgoing(1)), Some(strings::FORWARDED.tr()));
+
+    let state = WriteState::Refused(Refusal { code: Code::NotAllowed, text: "you are blocked".into() });
+    window.receive([Delta::WriteState { key: 1, seq: 0, state }]).answer_write(refusal());
+    assert_eq!(window.app.notice(), Some("Not forwarded to U2. You are blocked."));
 }
 
 #[test]
@@ -82,7 +95,7 @@ fn selection_is_forwarded_in_order_without_its_notices() {
 
     window.input(Input::Toggle(3)).input(Input::Toggle(1)).input(Input::ForwardSelected).find_people(&[BO]);
     assert_eq!([1, 2, 3].map(|number| window.app.is_marked(RowId::Message(number))), [true, false, true]);
-    assert_eq!(window.choose("U2").choose("Send").writes(), [&forward_to(BO), &Command::forward((CHAT, 3), 0, BO)]);
+    assert_eq!(window.choose("U2").choose("Send").writes(), [&forward_to(BO), &forward_of(3, BO)]);
 }
 
 #[test]

@@ -21,6 +21,7 @@ mod reach;
 mod recipients;
 mod rooms;
 mod search;
+mod sections;
 mod servers;
 mod settings;
 mod threads;

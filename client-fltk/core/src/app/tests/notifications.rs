@@ -69,7 +69,10 @@ fn new_message_sets_urgency_hint_without_focus() {
 #[test]
 fn forwarded_message_is_marked_in_a_preview() {
     let wire = wire::v2::item::Message { text: "**I resign**", forwarded: true, ..Default::default() };
-    assert_eq!(crate::app::describe::messages::excerpt_of(&(&wire).into()), "[Forwarded] I resign");
+    assert_eq!(
+        crate::app::describe::messages::excerpt_of(&crate::model::Model::default(), &(&wire).into()),
+        "[Forwarded] I resign"
+    );
 }
 
 #[test]

@@ -17,7 +17,8 @@ use crate::app::{Cmd, Destination, Msg};
 use crate::command::{Answer, ListedMember};
 use crate::model::tests::{BO, CHAT, ME, message, person, streamed};
 use crate::model::{
-    Act, Delta, Details, Message, MessageSource, Notice, Person, Record, References, Revision, Role, Summary,
+    Act, Attachment, Delta, Details, Message, MessageSource, Notice, Person, Record, References, Revision, Role,
+    Summary,
 };
 
 const INSULT: &str = "insult";
@@ -138,12 +139,19 @@ fn notified(window: &Window) -> Vec<String> {
 }
 
 /// Whether a list of messages has a row for `message`, after the server has found it.
-fn is_listed(window: &mut Window, list: List, message: &Message) -> bool {
+fn is_listed(window: &mut Window, screen: Screen, message: &Message) -> bool {
     let hits = vec![(CHAT, message.clone())];
     let found = Answer::Found { hits, before: 0, indexing: 0, is_local: false, stale: false };
-    window.open(CHAT).input(Screen::Messages(list)).answer_last(Ok(found));
+    window.open(CHAT).input(screen).answer_last(Ok(found));
     let name = window.app.model.name(message.sender);
-    window.labels().iter().any(|label| label.starts_with(&name))
+    window.form().rows.iter().any(|row| row.label.starts_with(&name) || row.detail.starts_with(&name))
+}
+
+fn with_file(message: &Message) -> Message {
+    let mut message = message.clone();
+    let file = Attachment { name: "notes.txt".into(), ..Attachment::default() };
+    message.details.get_or_insert_default().references.files.push(file);
+    message
 }
 
 type ShowsMessage = fn(&mut Window, &Message) -> bool;
@@ -159,13 +167,13 @@ const MESSAGE_PLACES: [(&str, ShowsMessage); 14] = [
     ("total unread count", |window, _| notifications::unread_total(&window.app.model, None, START_MS) != 1),
     ("notification", |window, _| has_insult(notified(window))),
     ("urgency hint", |window, _| window.cmds.contains(&Cmd::Attention(true))),
-    ("pinned messages", |window, message| is_listed(window, List::Pinned, message)),
-    ("files", |window, message| is_listed(window, List::Files, message)),
+    ("pinned messages", |window, message| is_listed(window, Screen::Messages(List::Pinned), message)),
+    ("files", |window, message| is_listed(window, Screen::Files, &with_file(message))),
     ("pin bar", |window, _| has_insult(window.open(CHAT).chat().pin_bar())),
     ("thread", |window, _| {
         window.open(CHAT).input(Destination::Thread(1)).chat().shown(RowId::Message(2)).unwrap().body().is_some()
     }),
-    ("mentions", |window, message| is_listed(window, List::Mentions, message)),
+    ("mentions", |window, message| is_listed(window, Screen::Messages(List::Mentions), message)),
 ];
 
 /// The places that show only a mention.

@@ -5,11 +5,11 @@ use std::assert_matches;
 use wire::v2::Request;
 
 use super::window::{Window, finds_people};
-use crate::app::Destination;
 use crate::app::panel::{Field, RowKind};
+use crate::app::{Cmd, Destination, Screen};
 use crate::command::Answer;
 use crate::model::tests::{BO, CHAT, ME, message, person};
-use crate::model::{Message, Person, Role};
+use crate::model::{Attachment, Blob, Details, Message, Person, References, Role};
 
 fn search(typed: &str) -> Window {
     let mut window = Window::in_room(Role::Member);
@@ -63,7 +63,62 @@ fn hit_shows_its_year_and_no_marks() {
     let text = format!("{} the **key**", "word ".repeat(300));
     let hits = vec![(CHAT, Message { text: text.into(), time_ms: 1_720_000_000_000, ..message(1, BO) })];
     let found = Answer::Found { hits, before: 0, indexing: 0, stale: false, is_local: false };
-    let row = search("key").answer_last(Ok(found)).form().rows.remove(0);
+    let row = search("key").answer_last(Ok(found)).form().rows.pop().unwrap();
     assert!(row.label.contains("July 2024"), "{}", row.label);
     assert_matches!(row.kind, RowKind::Hit { text, .. } if text.ends_with("word the key"));
+}
+
+#[test]
+fn pickers_write_the_filters_that_could_be_typed() {
+    let mut window = search("key");
+    window.choose("Conversation").choose("Lab");
+    assert_eq!(asked(&window), Some(("key", 0, CHAT)));
+    window.choose("Sender").find_people(&[BO]).choose("U2");
+    assert_eq!(asked(&window), Some(("key", BO, CHAT)));
+    window.choose("Date").choose("Last 7 days");
+    assert_matches!(window.reads()[..], [Request::Search(ref search)] if search.since_ms > 0 && search.until_ms == 0);
+    assert!(window.form().fields[0].value.starts_with("key in:Lab from:u2 after:"), "{:?}", window.form().fields);
+}
+
+/// An answer with a photo in message 1 and a table in message 2.
+fn found_files() -> Answer {
+    let blob = |file| Blob { file, size: 5, ..Blob::default() };
+    let table = Attachment { name: "marks.csv".into(), content: blob(1), ..Attachment::default() };
+    let photo = Attachment {
+        name: "a.jpg".into(),
+        content: blob(2),
+        preview: Some(blob(3)),
+        width: 4,
+        height: 3,
+        ..table.clone()
+    };
+    let hits = [(2, table), (1, photo)].map(|(number, file)| {
+        let references = References { files: vec![file], ..References::default() };
+        let text = references.text_with("").into();
+        (CHAT, Message { text, details: Details { references, ..Details::default() }.boxed(), ..message(number, BO) })
+    });
+    Answer::Found { hits: hits.into(), before: 0, indexing: 0, stale: false, is_local: false }
+}
+
+#[test]
+fn file_that_a_search_finds_is_shown_as_a_file() {
+    let rows = search("marks").answer_last(Ok(found_files())).form().rows;
+    assert!(rows.iter().any(|row| matches!(&row.kind, RowKind::File(card) if card.name == "marks.csv")));
+    assert!(!rows.iter().any(|row| matches!(&row.kind, RowKind::Hit { text, .. } if text.contains('['))));
+}
+
+#[test]
+fn files_have_a_grid_a_filter_and_a_way_to_their_message() {
+    let mut window = Window::opened(2);
+    let kinds = |window: &Window| {
+        let count = |is_kind: fn(&RowKind) -> bool| window.form().rows.iter().filter(|row| is_kind(&row.kind)).count();
+        (count(|kind| matches!(kind, RowKind::Thumbnail(_))), count(|kind| matches!(kind, RowKind::File(_))))
+    };
+    assert_eq!(kinds(window.input(Screen::Files).answer_last(Ok(found_files()))), (1, 1));
+    assert_eq!(kinds(window.choose("Other files")), (0, 1));
+    assert_eq!(kinds(window.choose("Pictures")), (1, 0));
+
+    let show = window.choose("a.jpg").app.gallery().show_in_conversation().unwrap();
+    assert!(window.input(show).cmds.contains(&Cmd::ShowMessage(1)));
+    assert!(window.app.gallery().viewed().is_none());
 }

@@ -5,7 +5,7 @@ use wire::v2::{Code, Request};
 use super::administration::at;
 use super::window::{START_MS, Window, disconnected, link, offline, refused};
 use crate::admin::{AdminAct, BackupState, Finding, Health, NodeHealth, Policy, Severity};
-use crate::app::panel::{Field, Input, RowKind};
+use crate::app::panel::{Field, Input, RowKind, Tone};
 use crate::app::{Cmd, Ended, Msg, Task, files, strings};
 use crate::command::{Answer, Command};
 use crate::files::Location;
@@ -108,6 +108,22 @@ fn page_shows_each_server_and_each_finding_once() {
 }
 
 #[test]
+fn server_that_is_down_is_one_problem_without_flags() {
+    let mut health = cluster(BackupState::Idle);
+    health.nodes[0].online = false;
+    health.problems = vec!["Server n2 is down. Start it again".into()];
+    health.findings = vec![
+        finding("n1", "majority", Severity::Problem, "unreachable: n2. Replace it with the same --name"),
+        finding("n1", "n2 at n2:1", Severity::Problem, "nothing listens there"),
+        finding("", "warning", Severity::Problem, "nobody has seen the passphrase. Run `node passphrase show`"),
+    ];
+    let mut window = showing(&health);
+    assert_eq!(warnings(&window), ["Server n2 is down. Start it again.", "Nobody has seen the passphrase."]);
+    assert_eq!(window.form().rows[1].kind, RowKind::Card { state: "Unreachable", tone: Tone::Bad });
+    assert!(warnings(window.choose(strings::SHOW_COMMANDS.tr()))[1].ends_with("`node passphrase show`."));
+}
+
+#[test]
 fn finding_that_a_problem_repeats_under_a_title_is_counted_once() {
     let mut health = cluster(BackupState::Idle);
     health.problems = vec!["The backups of n1 would be lost. Backups are on the data disk. Move them".into()];
@@ -168,7 +184,7 @@ fn unreachable_server_shows_only_what_is_known() {
     let window = showing(&Health { nodes: vec![node("n1", BackupState::Off), down], ..Health::default() });
     assert_eq!(summary(&window), "1 of 2 servers cannot be reached. Tell whoever runs them.");
     assert_eq!(detail(&window, "n2"), "n2:1");
-    assert_eq!(window.form().rows[1].kind, RowKind::Item { tag: "Unreachable".into(), is_alert: true });
+    assert_eq!(window.form().rows[1].kind, RowKind::Card { state: "Unreachable", tone: Tone::Bad });
     assert!(window.has(strings::BACKUPS_OFF_WHERE_KNOWN.tr()) && window.has(strings::DOWNLOAD_NOT_ALLOWED.tr()));
     assert!(!window.has("Back up now") && !window.has("Download a backup"));
 }

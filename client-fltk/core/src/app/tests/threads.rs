@@ -9,7 +9,7 @@ use wire::v2::Request;
 use super::chat::{block_bo, rows, set_view_limit};
 use super::files::{PHOTO, photo};
 use super::window::{Window, disconnected, empty, finds_newest_pin, lab, link, offline, pushed, room_summary};
-use crate::app::chat::{Input, RowId};
+use crate::app::chat::{Input, Pane, RowId};
 use crate::app::{Cmd, Compose, Destination, Msg, Place, Top, composer, files, strings};
 use crate::command::{Answer, Command};
 use crate::model::tests::{BO, CHAT, ME, message, read, streamed};
@@ -31,7 +31,11 @@ impl History {
         let mut messages = BTreeMap::from_iter((1..=count).map(|number| (number, message(number, BO))));
         for (number, original) in replies {
             messages.get_mut(&number).unwrap().details.get_or_insert_default().references.reply_to = original;
-            messages.get_mut(&original).unwrap().details.get_or_insert_default().replies += 1;
+            let thread = messages[&original].details().first_of_thread();
+            messages.get_mut(&number).unwrap().details.get_or_insert_default().thread = thread.unwrap_or(0);
+            for above in thread.into_iter().chain([original]) {
+                messages.get_mut(&above).unwrap().details.get_or_insert_default().replies += 1;
+            }
         }
         Self { messages, page_max: usize::MAX }
     }
@@ -59,7 +63,7 @@ impl History {
         let mut count = 0;
         while let Some((command, id)) = window.take_request(loads_replies) {
             let answer = match (&command, command.as_read()) {
-                (_, Some(Request::Search(search))) => self.search(search.reply_to, search.before),
+                (_, Some(Request::Search(search))) => self.search(search.thread, search.before),
                 (&Command::History { before, limit, .. }, _) => self.page(before, limit, window),
                 _ => unreachable!(),
             };
@@ -70,9 +74,9 @@ impl History {
         count
     }
 
-    fn search(&self, reply_to: u64, before: u64) -> Answer {
+    fn search(&self, thread: u64, before: u64) -> Answer {
         let older = self.messages.values().rev().filter(|message| before == 0 || message.id < before);
-        let replies = older.filter(|message| message.details().references.reply_to == reply_to);
+        let replies = older.filter(|message| message.details().first_of_thread() == Some(thread));
         let hits = Vec::from_iter(replies.take(SEARCH_HITS_MAX).map(|message| (CHAT, message.clone())));
         let before = hits.get(SEARCH_HITS_MAX - 1).map_or(0, |(_, oldest)| oldest.id);
         Answer::Found { hits, before, indexing: 0, is_local: false, stale: false }
@@ -131,10 +135,11 @@ fn mode(window: &Window) -> Composing {
 #[test]
 fn replies_in_memory_are_shown_without_a_request() {
     let mut window = conversation();
-    assert_eq!(window.chat().replies(RowId::Message(1)).unwrap().label, "2 replies");
+    assert_eq!(window.chat().replies(RowId::Message(1)).unwrap().label, "3 replies");
+    assert_eq!(window.chat().replies(RowId::Message(4)), None, "a thread has one count");
     assert_eq!(window.chat().show_thread(RowId::Message(3)), None);
 
-    window.choose_in_row_menu(RowId::Message(2), strings::VIEW_THREAD.tr());
+    window.choose_in_row_menu(RowId::Message(5), strings::VIEW_THREAD.tr());
     assert!(window.asked().is_empty());
     assert_eq!(numbers(&window), [1, 2, 4, 5]);
     assert_eq!(window.chat().divider(), "3 replies");
@@ -162,7 +167,7 @@ fn missing_replies_are_found_by_search_and_loaded_in_pages() {
     let history = History::new(2_000, [(5, 1), (9, 1), (700, 1), (1_200, 700)]);
     let mut window = history.thread_on_servers();
     assert!(window.chat().subtitle().ends_with(strings::LOADING.tr()));
-    assert_eq!(history.serve(&mut window), 5, "two searches, and one page for the replies that are close together");
+    assert_eq!(history.serve(&mut window), 4, "one search, and one page for the replies that are close together");
     assert_eq!(numbers(&window), [1, 5, 9, 700, 1_200]);
     assert!(!window.chat().subtitle().contains('·'));
 }
@@ -226,7 +231,7 @@ fn eviction_keeps_the_thread_and_drops_what_lies_between_its_rows() {
     let history = History::new(6_000, (1..=55).map(|step| (step * 100, 1)));
     let mut window = history.thread_on_servers();
     history.serve(window.receive(history.messages.values().map(fetched)));
-    window.input(Msg::Viewing { first: 1, last: 500 }).receive([streamed(6_001, BO)]);
+    window.input(Msg::Viewing { pane: Pane::Top, first: 1, last: 500 }).receive([streamed(6_001, BO)]);
     assert!(window.app.model.conversations[&CHAT].messages.len() < 200);
     assert_eq!(numbers(&window).len(), 56);
     assert_eq!(history.serve(&mut window), 0);
@@ -244,6 +249,22 @@ fn thread_outlasts_deletions_until_it_is_empty() {
     window.type_text("half").receive([deleted(2), deleted(5)]);
     assert_eq!(window.chat().chat.thread(), None);
     assert_eq!(window.chat().composer.text(), "half");
+}
+
+#[test]
+fn thread_that_is_opened_after_deletions_has_all_other_replies() {
+    let mut window = conversation();
+    window.receive([deleted(4), deleted(1)]).choose_in_row_menu(RowId::Message(5), strings::VIEW_THREAD.tr());
+    assert_eq!(numbers(&window), [2, 5]);
+    assert!(window.chat().subtitle().ends_with(strings::FIRST_MESSAGE_DELETED.tr()));
+}
+
+#[test]
+fn draft_stays_a_reply_while_another_message_is_edited() {
+    let mut window = thread();
+    window.receive([streamed(7, ME)]).type_text("half").input(Compose::Edit(7)).input(Destination::List).open(CHAT);
+    assert_eq!(mode(window.send("text seven")), Composing::Reply(1));
+    assert_eq!(mode(window.input(Compose::Edit(7)).input(Msg::Escape)), Composing::Reply(1));
 }
 
 #[test]
@@ -329,7 +350,7 @@ fn thread_leaves_the_backlog_of_the_view_limit_unread() {
     set_view_limit(&mut window, 3).input(Destination::List).open(CHAT).input(Destination::Thread(1));
     assert_eq!(numbers(&window).len(), 9);
     assert_eq!(window.input(Input::Seen(9)).asked(), [&Command::MarkRead { conversation: CHAT, upto: 3 }]);
-    assert_eq!(rows(window.input(Msg::Back)).last(), Some(&RowId::Backlog));
+    assert_eq!(rows(window.input(Msg::Back)).last(), Some(&RowId::Backlog(0)));
 }
 
 #[test]
@@ -353,4 +374,20 @@ fn thread_is_one_entry_in_the_history_of_a_browser() {
 
     window.input(Destination::Thread(1)).input(jump(6));
     assert_eq!(window.chat().chat.thread(), None, "the message is outside the thread");
+}
+
+#[test]
+fn wide_window_shows_the_conversation_beside_its_thread() {
+    let mut window = thread();
+    assert!(window.app.chat_in(Pane::Beside).is_none());
+    let beside = window.input(Msg::Wide(true)).app.chat_in(Pane::Beside).unwrap();
+    assert_eq!(beside.chat.last(beside.cx.model), Some(RowId::Message(6)));
+
+    // What is seen there is read, and its own buttons scroll only it.
+    let [seen, newest] = [Input::Seen(6), Input::Newest].map(|input| beside.addressed(input));
+    assert_eq!(window.input(seen).asked(), [&Command::MarkRead { conversation: CHAT, upto: 6 }]);
+    assert_eq!(window.input(newest).cmds, [Cmd::Beside(Box::new(Cmd::ShowNewest))]);
+
+    assert_eq!(replied_to(window.input(Compose::Reply(3)).send("outside")), [3]);
+    assert_eq!(window.chat().chat.thread(), None);
 }

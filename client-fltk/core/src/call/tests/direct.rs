@@ -1,7 +1,7 @@
 //! Calls in a direct conversation.
 
 use wire::limits::CALL_RINGING_MS;
-use wire::v2::call::EndCause;
+use wire::v2::call::{CallOutcome, EndCause};
 
 use super::world::{DIRECT, OTHER_DIRECT, World, on_bad_networks};
 use crate::call::{CaptureError, EndReason, MediaEvent, ParticipantStatus, Sharing, Source, TrackNotice};
@@ -22,7 +22,8 @@ fn call_connects_once_and_hanging_up_ends_it_for_both() {
         world.run_for(10_000);
         let [caller, callee] = &world.devices[..] else { unreachable!() };
         assert_eq!(caller.ended, [HUNG_UP]);
-        assert_eq!((caller.announced, caller.missed, callee.announced), (1, 0, 0));
+        assert_eq!((caller.announced, callee.announced), (1, 0));
+        assert!(matches!(caller.outcomes[..], [CallOutcome::Lasted(_)]), "{:?}", caller.outcomes);
         assert_eq!((caller.connections_created, callee.connections_created), (1, 1));
         assert!(caller.calls.is_idle() && callee.calls.is_idle());
     });
@@ -119,7 +120,7 @@ fn both_calling_at_once_gives_one_call_with_the_media_that_each_chose() {
         world.run_for(10_000);
         assert!(world.all_hear_each_other(&[0, 1]) && !world.is_ringing(0) && !world.is_ringing(1));
         assert!(sharing_of_peer(world, 1).camera && !sharing_of_peer(world, 0).camera);
-        assert!(world.devices.iter().all(|device| device.missed == 0 && device.connections_created == 1));
+        assert!(world.devices.iter().all(|device| device.outcomes.is_empty() && device.connections_created == 1));
     });
 }
 
@@ -133,7 +134,7 @@ fn decline_reaches_the_caller_and_is_no_missed_call() {
             !world.is_in_call(0)
         });
         assert_eq!(world.devices[0].ended, [EndReason::Remote(EndCause::Declined)]);
-        assert_eq!(world.devices[0].missed, 0);
+        assert_eq!(world.devices[0].outcomes, [CallOutcome::Declined]);
     });
 }
 
@@ -149,7 +150,8 @@ fn unanswered_and_cancelled_calls_are_missed() {
         world.hang_up(0);
         world.run_for(8_000);
         assert!(!world.is_ringing(1));
-        assert_eq!((world.devices[0].announced, world.devices[0].missed), (2, 2));
+        assert_eq!(world.devices[0].announced, 2);
+        assert_eq!(world.devices[0].outcomes, [CallOutcome::Missed; 2]);
     });
 }
 
@@ -173,7 +175,7 @@ fn third_person_finds_the_callee_busy() {
         world.start(2, OTHER_DIRECT, false);
         world.run_until(|world| !world.is_in_call(2));
         assert_eq!(world.devices[2].ended, [EndReason::Remote(EndCause::Busy)]);
-        assert_eq!(world.devices[2].missed, 1);
+        assert_eq!(world.devices[2].outcomes, [CallOutcome::Missed]);
         assert!(world.all_hear_each_other(&[0, 1]) && !world.is_ringing(1));
     });
 }
@@ -203,7 +205,7 @@ fn caller_without_a_microphone_rings_nobody() {
     world.start(0, DIRECT, true);
     world.run_for(1_000);
     assert_eq!(world.devices[0].ended, [EndReason::Microphone(CaptureError::Denied)]);
-    assert!(!world.is_ringing(1) && world.devices[0].announced == 0 && world.devices[0].missed == 0);
+    assert!(!world.is_ringing(1) && world.devices[0].announced == 0 && world.devices[0].outcomes.is_empty());
 }
 
 #[test]

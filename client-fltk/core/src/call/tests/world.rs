@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wire::time::Millis;
-use wire::v2::call::{OwnedRelay, OwnedSignal, SignalKind};
+use wire::v2::call::{CallOutcome, OwnedRelay, OwnedSignal, SignalKind};
 
 use crate::call::{
     Calls, CaptureError, ConnectionId, EndReason, MediaCommand, MediaEvent, Output, ParticipantStatus, Source,
@@ -37,7 +37,7 @@ pub(super) struct Device {
     pub(super) signals_sent: usize,
     pub(super) ended: Vec<EndReason>,
     pub(super) announced: usize,
-    pub(super) missed: usize,
+    pub(super) outcomes: Vec<CallOutcome>,
     /// Number of peer connections that the browser has ever created.
     pub(super) connections_created: usize,
     connections: BTreeMap<ConnectionId, PeerConnection>,
@@ -236,7 +236,7 @@ impl World {
                 }
                 Output::Media(command) => self.perform(device, command),
                 Output::Announce { .. } => self.devices[device].announced += 1,
-                Output::Missed { .. } => self.devices[device].missed += 1,
+                Output::Outcome { outcome, .. } => self.devices[device].outcomes.push(outcome),
                 Output::Ended { reason, .. } => self.devices[device].ended.push(reason),
             }
         }

@@ -167,18 +167,23 @@ fn refused_reset_leaves_the_device_logged_in() {
 }
 
 #[test]
-fn only_a_password_login_warns_of_a_reset() {
-    assert_eq!(logged_in().model.reset_ms, 0);
-    let mut client = new_profile(Command::LogIn { username: "al".into(), password: Password::of("new") });
+fn only_a_device_that_a_reset_has_logged_out_warns_of_it() {
+    let log_in = || Command::LogIn { username: "al".into(), password: Password::of("new") };
+    let mut client = new_profile(log_in());
     client.answer("login", "session", session(9));
-    assert_eq!((client.model.reset_ms, client.model.is_admin()), (9, true));
-    // The window clears its copy once it has shown the warning.
-    client.model.reset_ms = 0;
-    client.disconnect();
-    client.command(Command::LogIn { username: "al".into(), password: Password::of("new") });
-    client.greet();
-    client.answer("login", "session", session(9));
-    assert_eq!(client.model.reset_ms, 9, "the next login warns again");
+    assert_eq!((client.model.reset_ms, client.model.is_admin()), (0, true), "this is a new device");
+
+    for (device, reset_ms, warning) in [(2, 9, 0), (3, 20, 20), (4, 20, 0)] {
+        client.disconnect();
+        client.command(log_in());
+        client.greet();
+        client.answer(
+            "login",
+            "session",
+            json!({"user": ME, "username": "al", "device": device, "reset_ms": reset_ms}),
+        );
+        assert_eq!(client.model.reset_ms, warning);
+    }
 }
 
 #[test]

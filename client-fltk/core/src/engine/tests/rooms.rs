@@ -563,9 +563,9 @@ fn removal_keeps_stored_and_refused_messages_readable() {
         pending,
         [(write, WriteState::Refused(Refusal { code: Code::NotAllowed, text: "not a member".into() }))]
     );
+    client.answer("revisions", "revisions", json!({"cursor": 102}));
     client.command(history(0, 50));
     assert_matches!(client.answers.pop(), Some(Ok(Answer::Messages { messages, more: false, .. })) if messages.len() == 1);
-    client.answer("revisions", "revisions", json!({"cursor": 102}));
     client.assert_quiet();
 }
 
@@ -595,6 +595,56 @@ fn copy_of_a_room_that_was_left_loses_what_is_deleted_there() {
     client.answer("sync", "changes", json!({"cursor": 120}));
     assert_eq!(client.answer("revisions", "revisions", json!({"gone": true, "cursor": 120}))["after"], 110);
     assert!(client.model.is_empty());
+}
+
+#[test]
+fn history_of_a_room_that_was_left_waits_for_its_erasures() {
+    let mut client = Client::in_room(json!({}));
+    client.push(json!({"message": message(1, 101)}));
+    client.push(json!({"message": message(2, 102)}));
+    client.update(105, json!({"conversation": ROOM, "role": 2}));
+    client.command(Command::History { conversation: ROOM, before: 0, limit: 10 });
+    assert!(client.answers.is_empty());
+
+    client.answer("revisions", "revisions", json!({"deleted": [deleted(2, 106)], "cursor": 106}));
+    let [Ok(Answer::Messages { messages, .. })] = &client.answers[..] else { panic!("{:?}", client.answers) };
+    assert_eq!(Vec::from_iter(messages.iter().map(|message| message.number)), [1]);
+}
+
+#[test]
+fn comment_on_a_forward_is_sent_only_after_it() {
+    for is_refused in [false, true] {
+        let mut client = Client::in_room(json!({}));
+        let to = model::Target::Conversation(ROOM);
+        let forwarding = Some(model::Forwarding::Comment { copies: 1 });
+        let references = model::References { forwarding, ..model::References::default() };
+        client.command(Command::Write(model::Write::forward(to.clone(), (ROOM, 1), "secret".into())));
+        client.command(Command::Write(model::Write::Send { to, text: "see this".into(), references }));
+        let states = |client: &Client| Vec::from_iter(client.model.outgoing(ROOM).map(|it| it.state.clone()));
+        assert_eq!(states(&client), [model::WriteState::Sent, model::WriteState::Queued]);
+
+        if is_refused {
+            client.answer("forward", "error", json!({"code": Code::NoSuchMessage.number(), "text": "gone"}));
+            assert!(matches!(states(&client)[..], [model::WriteState::Refused(_), model::WriteState::Refused(_)]));
+            assert!(!serde_json::to_string(&client.model.outbox).unwrap().contains("secret"), "it was deleted");
+        } else {
+            client.answer("forward", "done", json!({}));
+            assert_eq!(states(&client), [model::WriteState::Sent]);
+        }
+    }
+}
+
+#[test]
+fn replaced_message_keeps_its_place() {
+    let mut client = Client::in_room(json!({}));
+    let write = |text: &str| model::Write::send(model::Target::Conversation(ROOM), text.into());
+    client.disconnect();
+    client.command(Command::Write(write("frist")));
+    client.command(Command::Write(write("second")));
+    let key = *client.model.outbox.keys().next().unwrap();
+    client.command(Command::Replace { key, write: write("first") });
+    let queued = Vec::from_iter(client.model.outgoing(ROOM).map(|outgoing| outgoing.write.clone()));
+    assert_eq!(queued, [write("first"), write("second")]);
 }
 
 #[test]

@@ -9,6 +9,7 @@ mod reads;
 mod writes;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use client_core::command::ListedDevice;
 use client_core::model::alarm::AlarmMode;
@@ -233,6 +234,20 @@ impl Cluster {
         }
     }
 
+    /// Lets `sender` write so many messages to the account, and returns their numbers.
+    pub(crate) fn receive_from(&mut self, sender: u64, count: u64) -> Range<u64> {
+        let id = self.direct_with(sender);
+        let first = self.conversations[&id].messages.len() as u64 + 1;
+        (0..count).for_each(|_| self.chatter(id, sender));
+        first..first + count
+    }
+
+    /// Sets the view limit from another device.
+    pub(crate) fn set_view_limit(&mut self, limit: u64) {
+        self.account.view_limit = limit;
+        self.unsent.push(Delta::Account(self.account.clone()));
+    }
+
     fn next_id(&mut self) -> u64 {
         self.last_id += 1;
         self.last_id
@@ -302,11 +317,15 @@ impl Cluster {
     }
 
     /// Appends a message to a conversation, and returns its number.
-    fn post(&mut self, id: u64, message: Message) -> u64 {
+    fn post(&mut self, id: u64, mut message: Message) -> u64 {
         let me = self.me();
         let change = self.next_change();
-        let original = message.details().references.reply_to;
         let conversation = self.conversations.get_mut(&id).expect("callers check the conversation");
+        let answered = conversation.messages.iter().find(|it| it.number == message.details().references.reply_to);
+        if let Some(first) = answered.and_then(|answered| answered.details().first_of_thread()) {
+            message.details.get_or_insert_default().thread = first;
+        }
+        let original = message.details().first_of_thread().unwrap_or(0);
         let number = conversation.messages.len() as u64 + 1;
         let message = Message { number, id: change, time_ms: START_MS + change, ..message };
         conversation.messages.push(Message { seq: 0, ..message.clone() });

@@ -267,6 +267,7 @@ impl Cluster {
                 && (!wanted.pinned || message.details().pinned)
                 && (!wanted.has_file || !message.files().is_empty())
                 && [0, message.details().references.reply_to].contains(&wanted.reply_to)
+                && (wanted.thread == 0 || message.details().first_of_thread() == Some(wanted.thread))
         };
         let mut hits = Vec::new();
         for (&id, conversation) in &self.conversations {

@@ -14,10 +14,11 @@ impl Cluster {
     /// Applies a write with this sequence number. A write that no invariant depends on succeeds without an effect.
     pub(crate) fn apply(&mut self, write: &Write, seq: u64) -> Result<Answer, Refusal> {
         let outcome = match write {
-            Write::Send { to, text, references } => {
-                self.send(self.recipient(to), self.own_message(text, references.clone(), seq))
+            Write::Send { to, text, references } if !references.forwarded => {
+                let references = References { forwarding: None, ..references.clone() };
+                self.send(self.recipient(to), self.own_message(text, references, seq))
             }
-            Write::Request { request, .. } => self.apply_request(&request.decode().expect("the view model encoded it")),
+            _ => self.apply_request(&write.request(seq).expect("the view model encoded it")),
         };
         if let (Ok(_), Some(record)) = (&outcome, write.record()) {
             self.unsent.push(Delta::Record(record.clone()));
@@ -38,7 +39,8 @@ impl Cluster {
         match request {
             Request::Forward(forward) => {
                 let text = self.message(forward.source, forward.number)?.text.clone();
-                let copy = self.own_message(&text, References { forwarded: true, ..References::default() }, 0);
+                let copy =
+                    self.own_message(&text, References { forwarded: true, ..References::default() }, forward.seq);
                 return self.send(self.recipient_of_forward(forward), copy);
             }
             Request::Create(create) => return Ok(self.create(create)),
@@ -54,7 +56,7 @@ impl Cluster {
                 for &number in &delete.numbers {
                     let message = self.message(delete.conversation, number)?;
                     message.deleted = true;
-                    let original = message.details().references.reply_to;
+                    let original = message.details().first_of_thread().unwrap_or(0);
                     self.annotate(delete.conversation, original, |details| details.replies -= 1);
                     self.unsent.push(Delta::Deleted { conversation: delete.conversation, number });
                 }

@@ -141,6 +141,12 @@ impl Intents {
         let cluster = &driver.cluster;
         match command {
             Command::Send { to, text } => self.check_message(cluster.recipient(to), text, Mode::New, &[]),
+            Command::Write(write @ Write::Send { references, .. }) if references.forwarded => {
+                self.check_request(&write.request(0).expect("a forward names an account"), cluster)
+            }
+            Command::Replace { write: Write::Send { to, text, .. }, .. } => {
+                self.check_message(cluster.recipient(to), text, Mode::Edit(0), &[])
+            }
             Command::Write(Write::Send { to, text, references }) => {
                 let mode = if references.reply_to == 0 { Mode::New } else { Mode::Reply(references.reply_to) };
                 let files: Vec<_> = references.files.iter().map(|file| file.name.clone()).collect();
@@ -151,11 +157,15 @@ impl Intents {
                 self.check_request(&request.decode().expect("the view model encoded it"), cluster)
             }
             Command::Resend { key, write: Write::Send { to, text, .. } } => {
-                match driver.accepted.iter().find(|(accepted, _)| accepted == key) {
-                    Some((_, Write::Send { to: first, text: first_text, .. }))
-                        if cluster.recipient(first) != cluster.recipient(to) || first_text != text =>
-                    {
+                match driver.accepted.iter().rfind(|(accepted, _)| accepted == key) {
+                    Some((_, Write::Send { to: first, .. })) if cluster.recipient(first) != cluster.recipient(to) => {
                         Invariant::Recipient.violated(format!("{:?} to {first:?} is sent again to {to:?}", text.0))
+                    }
+                    // The message was refused while the user edited it.
+                    Some((_, Write::Send { text: first, references, .. }))
+                        if first != text && !references.forwarded =>
+                    {
+                        self.check_message(cluster.recipient(to), text, Mode::Edit(0), &[])
                     }
                     _ => Ok(()),
                 }
@@ -223,7 +233,7 @@ impl Intents {
         files: &[String],
     ) -> Result<(), Violation> {
         let is_for_party = |one: &Submission| party.is_some_and(|party| one.to.is(party));
-        let has_text = |one: &Submission| is_for_party(one) && one.text.trim() == text.trim() && one.mode == mode;
+        let has_text = |one: &Submission| is_for_party(one) && one.text.trim() == text.trim() && one.mode.allows(mode);
         let Some(index) = self.submitted.iter().position(|one| has_text(one) && one.files == files) else {
             let has_files = |one: &Submission| files.iter().all(|file| one.files.contains(file));
             let gets_forward =

@@ -176,8 +176,20 @@ impl Lists {
     }
 }
 
+/// Removes what the pickers of the search for messages have written, such as `in:"Cold room"`. A hit does not show that.
+fn without_filters(typed: &str) -> String {
+    let mut is_in_quotes = false;
+    let is_between_words = |c| {
+        is_in_quotes ^= c == '"';
+        c == ' ' && !is_in_quotes
+    };
+    let is_filter = |word: &str| ["from:", "in:", "on:", "after:", "has:"].iter().any(|name| word.starts_with(name));
+    Vec::from_iter(typed.split(is_between_words).filter(|word| !is_filter(word))).join(" ")
+}
+
 /// Checks that every entry matches what is typed. `is_blocked` takes a user name.
 fn check_matches(items: &[Item], typed: &str, is_blocked: impl Fn(&str) -> bool) -> Result<(), Violation> {
+    let typed = without_filters(typed);
     let typed = typed.trim().trim_start_matches('@');
     if typed.is_empty() {
         return Ok(());

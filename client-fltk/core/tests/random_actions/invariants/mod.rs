@@ -29,6 +29,10 @@ pub(crate) enum Invariant {
     Loading,
     /// An alarm is raised, answered or ended when the user means that, and never otherwise.
     Alarms,
+    /// Of the messages that were missed, no more than the view limit are shown or read before the user asks.
+    ViewLimit,
+    /// What waits for the link is visible where it will happen, keeps its place, and can be cancelled.
+    Waiting,
 }
 
 #[derive(Debug)]

@@ -97,7 +97,7 @@ impl Replies {
             format!("the focus from {:?} to {:?}", before.focus, after.focus)
         } else if is_message_returned(before, after) {
             return Ok(());
-        } else if before.mode.zip(after.mode).is_some_and(|(before, after)| before != after) {
+        } else if before.mode.zip(after.mode).is_some_and(|(before, after)| !before.allows(after)) {
             format!("the composer from {:?} to {:?}", before.mode, after.mode)
         } else if self.has_typed && before.focused() != after.focused() {
             format!("{:?} to {:?}", before.focused(), after.focused())

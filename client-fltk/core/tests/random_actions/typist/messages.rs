@@ -236,13 +236,13 @@ impl Typist {
         Err(Abandoned)
     }
 
-    fn open_composer(&mut self) -> Outcome<Aim> {
+    pub(super) fn open_composer(&mut self) -> Outcome<Aim> {
         let party = self.open_listed("")?;
         self.layout().mode.ok_or(Abandoned)?;
         Ok(self.aim_at_composer(Addressee::Party(party)))
     }
 
-    fn reopen(&mut self, party: Party) -> Outcome {
+    pub(super) fn reopen(&mut self, party: Party) -> Outcome {
         let items = self.world.window.items(Area::Sidebar);
         let index =
             items.iter().position(|item| item.kind == Kind::Entry && self.world.parties_called(&item.label) == [party]);

@@ -7,6 +7,7 @@ mod alarms;
 mod forms;
 mod messages;
 mod monkey;
+mod offline;
 mod people;
 mod program;
 
@@ -40,7 +41,7 @@ const fn intent(name: &'static str, weight: usize, pursue: fn(&mut Typist) -> Ou
     Intent { name, weight, pursue }
 }
 
-const REPERTOIRE: [Intent; 25] = [
+const REPERTOIRE: [Intent; 29] = [
     intent("write to a name", 3, Typist::write_to_a_name),
     intent("write messages", 2, Typist::write_messages),
     intent("leave a draft", 1, Typist::leave_a_draft),
@@ -51,6 +52,10 @@ const REPERTOIRE: [Intent; 25] = [
     intent("edit", 2, Typist::edit),
     intent("send files and texts", 2, Typist::send_files_and_texts),
     intent("forward", 2, Typist::forward),
+    intent("reconnect with a view limit", 1, Typist::reconnect_with_a_view_limit),
+    intent("edit a waiting message", 1, Typist::edit_a_waiting_message),
+    intent("forward while offline", 1, Typist::forward_while_offline),
+    intent("delete or pin while offline", 1, Typist::delete_or_pin_while_offline),
     intent("add people", 2, Typist::add_people),
     intent("remove a member", 1, Typist::remove_a_member),
     intent("start a group", 1, Typist::start_a_group),

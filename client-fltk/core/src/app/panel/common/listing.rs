@@ -2,7 +2,7 @@
 
 use wire::names::Pattern;
 
-use crate::admin::{self, AccountInfo, AuditEntry, Invitation, Report};
+use crate::admin::{self, AccountInfo, Invitation, Report};
 use crate::app::base::{LoadFailure, Output, Reply, Requests};
 use crate::app::describe::people;
 use crate::app::panel::form::FormField;
@@ -216,12 +216,6 @@ impl Item for Invitation {
 impl Item for Report {
     fn batch(answer: Answer, _: usize) -> Option<Batch<Self>> {
         if let Answer::Reports(page) = answer { Some(page.into()) } else { None }
-    }
-}
-
-impl Item for AuditEntry {
-    fn batch(answer: Answer, _: usize) -> Option<Batch<Self>> {
-        if let Answer::Audit(page) = answer { Some(page.into()) } else { None }
     }
 }
 

@@ -37,6 +37,7 @@ pub(super) fn page_of(screen: &Screen, open: Option<u64>, cx: Context<'_>) -> Op
 
         Screen::Search(scope) => Box::new(messages::Search::new(scope, open, &cx.cache.searched)),
         Screen::Messages(list) => Box::new(messages::MessageList::new(list, open)),
+        Screen::Files => Box::new(messages::Files::new(open?)),
         Screen::Date => Box::new(messages::JumpToDate::new(open?)),
         Screen::Describe(source, picture) => Box::new(messages::Describe::new(source, *picture)),
         Screen::Reactors(number, emoji) => Box::new(messages::Reactors::new(open?, number, emoji, cx.model)),

@@ -1,13 +1,13 @@
 //! The Servers page: the state of each server, the results of their checks, their date and their backups.
 
-use crate::admin::{self, AdminAct, NodeHealth, Severity};
+use crate::admin::{self, AdminAct, BackupState, NodeHealth, Severity};
 use crate::app::base::{Action, CacheUpdate, Fetch, FileAction, Output, Reply, Requests};
 use crate::app::cache::Situation;
 use crate::app::context::Context;
 use crate::app::describe::servers::{self, Check, DateJump, Results};
 use crate::app::files::BackupDownload;
 use crate::app::panel::common::Confirm;
-use crate::app::panel::form::RowKind;
+use crate::app::panel::form::{RowKind, Tone};
 use crate::app::panel::page::{Content, Event, Page, Press, Row, Update, Write};
 use crate::app::strings::{self, Bilingual};
 use crate::command::Command;
@@ -42,11 +42,14 @@ pub(in crate::app::panel) struct Health {
     /// Whether a backup is running or about to begin. The page polls until it has ended.
     awaits_backup: bool,
     shows_passed_checks: bool,
+    /// Whether the checks include the commands and flags that an operator needs.
+    shows_commands: bool,
 }
 
 pub(in crate::app::panel) enum Input {
     BackUp,
     TogglePassedChecks,
+    ToggleCommands,
 }
 
 /// The checks that the servers run for this page. Times are in Unix milliseconds.
@@ -189,6 +192,7 @@ impl Update for Health {
     fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         match input {
             Input::TogglePassedChecks => self.shows_passed_checks = !self.shows_passed_checks,
+            Input::ToggleCommands => self.shows_commands = !self.shows_commands,
             Input::BackUp if self.back_up.is_waiting() => {}
             // Failures are notices, because the page's status is far above the row, and may be scrolled out of view.
             Input::BackUp if !cx.model.link.has_majority() => out.notice(strings::NO_MAJORITY.tr()),
@@ -247,14 +251,19 @@ impl Health {
     }
 
     fn rows(&self, health: &admin::Health, cx: Context<'_>) -> Vec<Row> {
-        let checks = servers::checks(health, self.examination.results.findings());
+        let mut checks = servers::checks(health, self.examination.results.findings());
+        let has_commands = checks.iter().any(|check| servers::without_commands(&check.text) != check.text);
+        for check in checks.iter_mut().filter(|_| !self.shows_commands) {
+            let plain = servers::without_commands(&check.text);
+            check.text = if plain.is_empty() { strings::NEEDS_OPERATOR.to_string() } else { plain };
+        }
         let with_severity = |severity| Vec::from_iter(checks.iter().filter(|check| check.severity == severity));
 
         let mut rows = DateJump::of(health).map(|jump| date_rows(jump, cx)).unwrap_or_default();
         if !rows.is_empty() {
             rows.push(Row::heading(strings::SERVERS.tr()));
         }
-        rows.extend(servers::by_name(health).into_iter().map(|node| server_row(node, cx.now_ms)));
+        rows.extend(servers::by_name(health).into_iter().map(|node| self.server_card(node, cx.now_ms)));
 
         let mut problems = Vec::from_iter(with_severity(Severity::Problem).into_iter().map(problem_row));
         if health.paused {
@@ -263,7 +272,12 @@ impl Health {
                 Write::admin(resume, strings::purpose::RESUME_ALL_LOGINS.tr()).reporting(strings::LOGINS_RESUMED.tr());
             problems.push(Row::link(strings::RESUME_LOGINS.tr(), resume));
         }
-        let advice = with_severity(Severity::Advice).into_iter().map(check_row).collect();
+        let mut advice = Vec::from_iter(with_severity(Severity::Advice).into_iter().map(check_row));
+        if has_commands {
+            let toggle =
+                Row::switch(strings::SHOW_COMMANDS.tr(), "", self.shows_commands, Self::press(Input::ToggleCommands));
+            if advice.is_empty() { problems.push(toggle) } else { advice.push(toggle) }
+        }
         let sections = [
             (strings::PROBLEMS_HEADING.tr(), problems),
             (strings::ADVICE_HEADING.tr(), advice),
@@ -275,6 +289,23 @@ impl Health {
             rows.extend(section);
         }
         rows
+    }
+
+    fn server_card(&self, node: &NodeHealth, now_ms: u64) -> Row {
+        let mut own = self.examination.results.findings().iter().filter(|finding| finding.node == node.name);
+        let has_problem = own.any(|finding| servers::severity(finding) == Severity::Problem)
+            || servers::backup_state(node) == Some(BackupState::Failing);
+        let (state, tone) = match (node.online, node.voter) {
+            (false, _) => (servers::state(node), Tone::Bad),
+            (true, false) => (servers::state(node), Tone::Warning),
+            (true, true) if has_problem => (strings::SERVER_NEEDS_ATTENTION.tr(), Tone::Warning),
+            (true, true) => (servers::state(node), Tone::Good),
+        };
+        let version = servers::version(node).unwrap_or_default();
+        let lines =
+            [servers::disk(node), servers::backups(node, now_ms), Some(strings::dotted([&*version, &node.address]))];
+        Row::new(RowKind::Card { state, tone }, &node.name)
+            .with_detail(Vec::from_iter(lines.into_iter().flatten()).join("\n"))
     }
 
     fn backup_rows(&self, health: &admin::Health, cx: Context<'_>) -> Vec<Row> {
@@ -317,14 +348,6 @@ impl Health {
 /// A line of a card that cannot be chosen.
 fn plain_item(label: impl Into<String>) -> Row {
     Row::text(label).tagged("", false)
-}
-
-fn server_row(node: &NodeHealth, now_ms: u64) -> Row {
-    let version = servers::version(node).unwrap_or_default();
-    let lines =
-        [servers::disk(node), servers::backups(node, now_ms), Some(strings::dotted([&*version, &node.address]))];
-    let detail = Vec::from_iter(lines.into_iter().flatten()).join("\n");
-    Row::text(&node.name).with_detail(detail).tagged(servers::state(node), !node.online)
 }
 
 fn problem_row(check: &Check) -> Row {

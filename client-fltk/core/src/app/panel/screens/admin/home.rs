@@ -49,7 +49,7 @@ impl Page for Home {
             Row::item(strings::REPORTS.tr(), strings::REPORTS_ABOUT.tr(), Screen::Reports)
                 .with_icon(Icon::Flag)
                 .tagged(open_reports, true),
-            Row::item(strings::AUDIT_LOG.tr(), strings::AUDIT_ABOUT.tr(), Press::push(AuditLog::new()))
+            Row::item(strings::AUDIT_LOG.tr(), strings::AUDIT_ABOUT.tr(), Press::push(AuditLog::default()))
                 .with_icon(Icon::FileText),
             Row::item(strings::SERVERS.tr(), strings::SERVERS_ABOUT.tr(), Screen::Health).with_icon(Icon::Servers),
             Row::item(strings::ORGANISATION.tr(), strings::ORGANISATION_ABOUT.tr(), Screen::Organisation)

@@ -128,6 +128,10 @@ impl Page for Details {
             }
             // This page holds a copy of the settings, so saving returns to the list.
             rows.push(settings_item(room.conversation, &room.settings, 2));
+            if cx.is_default_room(room.conversation) {
+                rows.push(Row::text(strings::DEFAULT_ROOM_STAYS.tr()));
+                return Content::rows(rows);
+            }
             rows.push(self.archive().link(Icon::Package, strings::ARCHIVE_ROOM_ITEM.tr()));
         }
         rows.push(self.delete().link(Icon::Trash, strings::DELETE_ROOM_ITEM.tr()));

@@ -4,7 +4,7 @@ use wire::names::found_by;
 
 use crate::app::base::{CONFIRM_DELAY_MS, Cmd, Output, Reply, Requests};
 use crate::app::context::Context;
-use crate::app::describe::messages::Quote;
+use crate::app::describe::messages::{self, Quote};
 use crate::app::describe::{Avatar, conversations, people, rooms};
 use crate::app::panel::common::{Pick, Picker};
 use crate::app::panel::form::{Field, FormField, RowKind, Status};
@@ -12,7 +12,7 @@ use crate::app::panel::page::{Content, Event, List, Page, Press, Row, Unsaved, U
 use crate::app::strings;
 use crate::command::Command;
 use crate::mentions;
-use crate::model::{Model, Person, References, Target, Write, only};
+use crate::model::{Forwarding, Model, Person, References, Target, Write, only};
 use crate::sanitize::isolated;
 
 pub(in crate::app::panel) struct Forward {
@@ -90,21 +90,22 @@ impl Recipient {
         }
     }
 
-    fn forward(&self, message: (u64, u64), model: &Model) -> Command {
-        match self {
-            Self::Room(room) => Command::forward(message, *room, 0),
-            Self::Person(person) => Command::forward(message, 0, person.user),
-            Self::Notes => Command::forward(message, 0, model.me()),
-        }
+    fn forward(&self, (source, number): (u64, u64), model: &Model) -> Command {
+        let text = messages::find(model, source, number).map(|message| message.text.clone()).unwrap_or_default();
+        Command::Write(Write::forward(self.target(model), (source, number), text))
     }
 
-    fn comment(&self, text: &str, model: &Model) -> Command {
+    fn comment(&self, text: &str, copies: u64, model: &Model) -> Command {
         let to = self.target(model);
         let mentions = model.conversation_of(&to).map(|id| mentions::find(model, id, text, &[])).unwrap_or_default();
         Command::Write(Write::Send {
             to,
             text: text.into(),
-            references: References { mentions, ..References::default() },
+            references: References {
+                mentions,
+                forwarding: Some(Forwarding::Comment { copies }),
+                ..References::default()
+            },
         })
     }
 }
@@ -167,10 +168,10 @@ impl Forward {
         };
         let named = Vec::from_iter(candidates.iter().filter(is_named));
         let listed_people = self.picker.listed(cx.model).chain(people::known(cx.model));
-        let has_namesake = people::with_display_name(listed_people, self.picker.people.filter()).is_some();
+        let has_person_of_that_name = people::with_display_name(listed_people, self.picker.people.filter()).is_some();
         let recipient = match named[..] {
             // Anybody can name a room after a person, and that person may not be in the list yet.
-            [Recipient::Room(_)] if has_namesake || !self.picker.people.is_current() => {
+            [Recipient::Room(_)] if has_person_of_that_name || !self.picker.people.is_current() => {
                 return Some(Status::info(strings::CHOOSE_FROM_LIST.tr()).into());
             }
             [named] => named.clone(),
@@ -218,7 +219,11 @@ impl Forward {
                 sent.requests.add(recipient.forward((self.conversation, number), cx.model), index, out);
             }
             if !self.comment.trim().is_empty() {
-                sent.requests.add(recipient.comment(self.comment.trim(), cx.model), index, out);
+                sent.requests.add(
+                    recipient.comment(self.comment.trim(), self.numbers.len() as u64, cx.model),
+                    index,
+                    out,
+                );
             }
             sent.recipients.push(Delivery { recipient, failure: None });
         }
@@ -229,10 +234,9 @@ impl Forward {
     fn summary_rows(&self, model: &Model) -> Vec<Row> {
         let names = self.chosen.iter().map(|recipient| recipient.name(model));
         let names = Vec::from_iter(names.chain(self.picker.pending_names().map(|name| format!("{name}…"))));
-        let send = Row::new(RowKind::Button { is_danger: false }, strings::SEND.tr());
-        let (recipients, send) = match names.is_empty() {
-            true => (Row::text(strings::CHOOSE_RECIPIENTS.tr()), send),
-            false => (Row::statement(strings::forward_to(&names.join(", "))), send.on(Press::Submit)),
+        let recipients = match names.is_empty() {
+            true => Row::text(strings::CHOOSE_RECIPIENTS.tr()),
+            false => Row::statement(strings::forward_to(&names.join(", "))),
         };
         if self.is_searching() {
             return vec![recipients];
@@ -241,7 +245,12 @@ impl Forward {
             [number] => Quote::of(model, self.conversation, number).map(|quote| quote.text),
             _ => Some(strings::message_count(self.numbers.len() as u64)),
         };
-        subject.map(|text| Row::quote(&text, "")).into_iter().chain([recipients, send]).collect()
+        subject.map(|text| Row::quote(&text, "")).into_iter().chain([recipients]).collect()
+    }
+
+    fn send_button(&self) -> Row {
+        let send = Row::new(RowKind::Button { is_danger: false }, strings::SEND.tr());
+        if self.chosen.is_empty() && !self.picker.is_looking_up() { send } else { send.on(Press::Submit) }
     }
 }
 
@@ -266,8 +275,13 @@ impl Page for Forward {
                 FormField::new(Field::Message, strings::COMMENT.tr(), &self.comment).with_hint(strings::OPTIONAL.tr()),
             );
             rows.extend(entries);
+            rows.push(self.send_button());
         }
         Content { status: self.picker.progress().map(Status::info), ..Content::form(fields, rows) }
+    }
+
+    fn has_pinned_button(&self) -> bool {
+        !self.is_searching()
     }
 
     fn list(&mut self) -> Option<&mut dyn List> {

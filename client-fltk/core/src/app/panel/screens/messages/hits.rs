@@ -14,7 +14,7 @@ use crate::app::panel::page::{Press, Row};
 use crate::app::strings;
 use crate::command::{Answer, Command, MessageSearch};
 use crate::format::Formatted;
-use crate::model::{Delta, Message, Model, Revision, Text};
+use crate::model::{Attachment, Delta, Message, Model, Revision, Text};
 
 /// Bytes of a hit that are shown before its first match, and in all.
 const LEAD_BYTES: usize = 40;
@@ -45,6 +45,12 @@ pub(super) struct Hit {
     pub(super) conversation: u64,
     /// The message, whose text is cut to what is shown.
     pub(super) message: Message,
+}
+
+impl Hit {
+    pub(super) fn place(&self) -> Destination {
+        Destination::Message { conversation: self.conversation, number: self.message.number }
+    }
 }
 
 impl Hits {
@@ -108,9 +114,34 @@ impl Hits {
         let time = strings::at_time(&strings::day(message.time_ms, cx.now_ms), &strings::clock(message.time_ms));
         let avatar = Avatar::of_user(cx.model, message.sender).without_presence();
         let kind = RowKind::Hit { sender: avatar, matches: self.query.hits(&message.text), text: message.text.clone() };
-        let jump = Action::Go(Destination::Message { conversation, number: message.number });
+        let jump = Action::Go(hit.place());
         let origin = if message.details().references.forwarded { strings::FORWARDED.tr() } else { "" };
         Row::new(kind, strings::dotted([&*sender, origin, &place.unwrap_or_default(), &time])).on(jump)
+    }
+
+    /// Like [`Hits::entry`], followed by a row for each attachment.
+    pub(super) fn entry_with_files(&self, hit: &Hit, names_conversation: bool, cx: Context<'_>) -> Vec<Row> {
+        let files = hit.message.files().iter().map(|file| Row::file(file, cx));
+        [self.entry(hit, names_conversation, cx)].into_iter().chain(files).collect()
+    }
+
+    /// The attachments of the hits that are not collapsed.
+    pub(super) fn attachments<'a>(&'a self, model: &'a Model) -> Vec<&'a Attachment> {
+        self.visible(model).flat_map(|hit| hit.message.files()).collect()
+    }
+
+    /// The hit that has the attachment with this content id.
+    pub(super) fn message_with(&self, content: u64) -> Option<Destination> {
+        self.items
+            .iter()
+            .find(|hit| hit.message.files().iter().any(|file| file.content.file == content))
+            .map(Hit::place)
+    }
+
+    /// What a list shows of `text`, which is or becomes that of `message`. Attachments have rows of their own, except in a
+    /// room that the user has not joined.
+    fn shown_text(&self, message: &Message, text: &str) -> Text {
+        shown_text(&self.query, if self.search.unjoined { text } else { message.caption_in(text) }).into()
     }
 
     /// Completes the rows of the hits with the state of the search. `more` fetches its next part.
@@ -134,7 +165,7 @@ impl Hits {
         // A short page means that the node interrupted the search to serve other requests.
         let was_interrupted = hits.len() < SEARCH_HITS_MAX / 5;
         for (conversation, message) in hits {
-            let text = shown_text(&self.query, &message.text).into();
+            let text = self.shown_text(&message, &message.text);
             self.items.push(Hit { conversation, message: Message { text, ..message } });
         }
         self.before = before;
@@ -160,7 +191,9 @@ impl Hits {
             };
             let is_changed = |hit: &Hit| hit.conversation == *conversation && hit.message.number == *number;
             match (self.items.iter().position(is_changed), new_text) {
-                (Some(index), Some(text)) => self.items[index].message.text = shown_text(&self.query, text).into(),
+                (Some(index), Some(text)) => {
+                    self.items[index].message.text = self.shown_text(&self.items[index].message, text)
+                }
                 (Some(index), None) => _ = self.items.remove(index),
                 (None, _) => {}
             }
@@ -189,11 +222,6 @@ fn snippet(query: &Query, source: &str) -> String {
     let mut pieces =
         (0..text.len()).step_by(2 * SNIPPET_BYTES).map(piece).filter(|(_, piece)| query.has_any_term(piece));
     let first = pieces.find_map(|(start, piece)| Some(start + query.hits(piece).first()?.start)).unwrap_or(0);
-    // An attachment is shown from the start of its line, where its extension cannot be cut off.
-    let line = &text[text[..first].rfind('\n').map_or(0, |end| end + 1)..];
-    if line.starts_with("[file: ") && line.lines().next().is_some_and(|line| line.ends_with("B]")) {
-        return strings::one_line(&crate::files::with_extensions_first(line));
-    }
     let lead = bound(first.saturating_sub(LEAD_BYTES));
     let start = if lead == 0 { 0 } else { text[lead..first].find(' ').map_or(lead, |space| lead + space + 1) };
     let end = bound(start + SNIPPET_BYTES);

@@ -1,9 +1,9 @@
-//! The pages that list messages: pins, files, mentions, and a room before joining it.
+//! The pages that list messages: pins, mentions, and a room before joining it.
 
 use wire::v2::item::is_mentioned;
 
 use super::hits::{Hit, Hits};
-use crate::app::base::{List, Output, Reply};
+use crate::app::base::{Destination, List, Output, Reply};
 use crate::app::context::Context;
 use crate::app::describe::alarms;
 use crate::app::describe::{Avatar, rooms};
@@ -32,7 +32,6 @@ impl MessageList {
         let here = MessageSearch { conversation: self.conversation.unwrap_or_default(), ..MessageSearch::default() };
         match self.list {
             List::Pinned => MessageSearch { pinned: true, ..here },
-            List::Files => MessageSearch { has_file: true, ..here },
             List::Mentions => MessageSearch { mentioned: true, ..MessageSearch::default() },
             List::Preview(ref room) => MessageSearch { unjoined: true, conversation: room.conversation, ..here },
         }
@@ -43,16 +42,9 @@ impl MessageList {
     }
 
     fn entries<'a>(&'a self, cx: Context<'a>) -> impl Iterator<Item = Row> + 'a {
-        self.hits.visible(cx.model).map(move |hit| self.hits.entry(hit, self.list == List::Mentions, cx))
-    }
-
-    fn file_rows(&self, cx: Context<'_>) -> Vec<Row> {
-        let mut rows = Vec::new();
-        for hit in self.hits.visible(cx.model) {
-            rows.push(Row::heading(self.hits.entry(hit, false, cx).label));
-            rows.extend(hit.message.files().iter().map(|file| Row::file(file, cx)));
-        }
-        self.with_state(rows, strings::NO_FILES.tr())
+        self.hits
+            .visible(cx.model)
+            .flat_map(move |hit| self.hits.entry_with_files(hit, self.list == List::Mentions, cx))
     }
 
     fn preview_rows(&self, room: &ListedRoom, cx: Context<'_>) -> Vec<Row> {
@@ -81,9 +73,6 @@ impl MessageList {
             (List::Pinned, Delta::Revised { conversation, revision: Revision::Annotated(annotated) }) => {
                 Some(*conversation) == self.conversation && annotated.pinned != is_listed(annotated.number)
             }
-            (List::Files, Delta::Message { conversation, message, source: MessageSource::Stream }) => {
-                Some(*conversation) == self.conversation && !message.files().is_empty()
-            }
             (List::Mentions, Delta::Message { message, source: MessageSource::Stream, .. }) => {
                 is_mentioned(&message.details().references.mentions, model.me())
             }
@@ -96,7 +85,6 @@ impl Page for MessageList {
     fn title(&self, _: Context<'_>) -> String {
         let title = match &self.list {
             List::Pinned => strings::PINNED_MESSAGES.tr(),
-            List::Files => strings::FILES.tr(),
             List::Mentions => strings::MENTIONS.tr(),
             List::Preview(room) => &room.settings.name,
         };
@@ -107,7 +95,6 @@ impl Page for MessageList {
         let rows = match &self.list {
             List::Pinned => self.with_state(self.entries(cx), strings::NO_PINNED_MESSAGES.tr()),
             List::Mentions => self.with_state(self.entries(cx), strings::NO_MENTIONS.tr()),
-            List::Files => self.file_rows(cx),
             List::Preview(room) => self.preview_rows(room, cx),
         };
         Content { status: self.hits.status(), ..Content::rows(rows) }
@@ -128,9 +115,12 @@ impl Page for MessageList {
         deltas.iter().any(|delta| self.is_outdated_by(delta, cx.model)).then_some(Event::Reload)
     }
 
-    fn attachments(&self, model: &Model) -> Vec<&Attachment> {
-        let is_shown = |hit: &&Hit| self.list == List::Files && !model.is_collapsed(hit.conversation, &hit.message);
-        self.hits.all().iter().filter(is_shown).flat_map(|hit| hit.message.files()).collect()
+    fn attachments<'a>(&'a self, model: &'a Model) -> Vec<&'a Attachment> {
+        self.hits.attachments(model)
+    }
+
+    fn message_with(&self, content: u64) -> Option<Destination> {
+        self.hits.message_with(content)
     }
 }
 

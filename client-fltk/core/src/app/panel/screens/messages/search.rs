@@ -4,14 +4,16 @@ use wire::limits::PEOPLE_PER_REPLY_MAX;
 
 use super::filters::{self, Invalid};
 use super::hits::Hits;
+use super::pickers::{FilterPicker, Picked};
 use crate::app::base::{Action, CacheUpdate, Destination, Output, Reply, Request, Scope};
 use crate::app::context::Context;
+use crate::app::filters::{Filter, Word, without, words};
 use crate::app::panel::form::{Field, FormField, Status};
-use crate::app::panel::page::{Content, Event, Page, Row, Update};
+use crate::app::panel::page::{Content, Event, Page, Press, Row, Update};
 use crate::app::strings;
 use crate::command::{Answer, Command, MessageSearch};
 use crate::icon::Icon;
-use crate::model::{Delta, Model, Person};
+use crate::model::{Attachment, Delta, Model, Person};
 
 pub(in crate::app::panel) struct Search {
     /// The conversation to which the search is limited.
@@ -21,14 +23,44 @@ pub(in crate::app::panel) struct Search {
     hits: Option<Hits>,
     /// The request for the person whom `from:` names.
     sender_lookup: Request,
+    picked: Picked,
 }
 
-pub(in crate::app::panel) struct LoadMore;
+pub(in crate::app::panel) enum Input {
+    LoadMore,
+    /// Replaces the text of the search.
+    SetText(String),
+}
 
 impl Search {
     pub(in crate::app::panel) fn new(scope: Scope, open: Option<u64>, text: &str) -> Self {
         let here = open.filter(|_| scope == Scope::Here);
-        Self { here, text: text.to_owned(), hits: None, sender_lookup: Request::default() }
+        Self { here, text: text.to_owned(), hits: None, sender_lookup: Request::default(), picked: Picked::default() }
+    }
+
+    fn with_filter(&self, filter: &str) -> String {
+        format!("{} {filter} ", self.text.trim()).trim_start().to_owned()
+    }
+
+    /// The chip that adds a filter of one kind with `add`, or removes it from the text.
+    fn chip(&self, label: &str, is_of_kind: fn(Filter<'_>) -> bool, add: Press) -> Row {
+        let is_on = words(&self.text).any(|word| matches!(word, Word::Filter(filter) if is_of_kind(filter)));
+        Row::chip(label, is_on, if is_on { Self::press(Input::SetText(without(&self.text, is_of_kind))) } else { add })
+    }
+
+    fn chips(&self) -> Vec<Row> {
+        let pick = |picker: fn(Picked) -> FilterPicker| Press::push(picker(self.picked.clone()));
+        let mut chips =
+            vec![self.chip(strings::SENDER.tr(), |it| matches!(it, Filter::From(_)), pick(FilterPicker::of_senders))];
+        if self.here.is_none() {
+            let add = pick(FilterPicker::of_conversations);
+            chips.push(self.chip(strings::CONVERSATION_FILTER.tr(), |it| matches!(it, Filter::In(_)), add));
+        }
+        let is_date = |it: Filter<'_>| matches!(it, Filter::On(_) | Filter::After(_) | Filter::Before(_));
+        chips.push(self.chip(strings::DATE.tr(), is_date, pick(FilterPicker::of_days)));
+        let add = Self::press(Input::SetText(self.with_filter("has:file")));
+        chips.push(self.chip(strings::WITH_FILES.tr(), |it| it == Filter::HasFile, add));
+        chips
     }
 
     /// Searches for the text. `looked_up` are the people whom a server has found for `from:`, if one was asked.
@@ -59,14 +91,15 @@ impl Page for Search {
     }
 
     fn describe(&self, cx: Context<'_>) -> Content {
-        let mut rows = Vec::new();
+        let mut rows = self.chips();
         match &self.hits {
             Some(hits) => {
                 if hits.indexing > 0 {
                     rows.push(Row::text(strings::indexing(&hits.indexing)));
                 }
-                let entries = hits.visible(cx.model).map(|hit| hits.entry(hit, self.here.is_none(), cx));
-                rows.extend(hits.rows(entries, Self::press(LoadMore), strings::NO_MESSAGES_FOUND.tr()));
+                let entries =
+                    hits.visible(cx.model).flat_map(|hit| hits.entry_with_files(hit, self.here.is_none(), cx));
+                rows.extend(hits.rows(entries, Self::press(Input::LoadMore), strings::NO_MESSAGES_FOUND.tr()));
             }
             None if self.sender_lookup.is_waiting() => rows.push(Row::text(strings::LOADING.tr())),
             None => rows.push(Row::text(strings::SEARCH_ABOUT.tr())),
@@ -83,6 +116,9 @@ impl Page for Search {
     }
 
     fn load(&mut self, cx: Context<'_>, out: &mut Output) -> Option<Event> {
+        if let Some(filter) = self.picked.take() {
+            return self.type_text(Field::Filter, self.with_filter(&filter), cx, out);
+        }
         // Do not repeat a search that has succeeded, because that would discard all pages after the first.
         if self.hits.as_ref().is_some_and(|hits| !hits.is_incomplete()) {
             return None;
@@ -111,13 +147,24 @@ impl Page for Search {
         self.hits.as_mut()?.handle_changes(deltas);
         None
     }
+
+    fn attachments<'a>(&'a self, model: &'a Model) -> Vec<&'a Attachment> {
+        self.hits.as_ref().map(|hits| hits.attachments(model)).unwrap_or_default()
+    }
+
+    fn message_with(&self, content: u64) -> Option<Destination> {
+        self.hits.as_ref()?.message_with(content)
+    }
 }
 
 impl Update for Search {
-    type Input = LoadMore;
+    type Input = Input;
 
-    fn update(&mut self, LoadMore: LoadMore, _: Context<'_>, out: &mut Output) -> Option<Event> {
-        self.hits.as_mut()?.load_more(out);
+    fn update(&mut self, input: Input, cx: Context<'_>, out: &mut Output) -> Option<Event> {
+        match input {
+            Input::LoadMore => self.hits.as_mut()?.load_more(out),
+            Input::SetText(text) => return self.type_text(Field::Filter, text, cx, out),
+        }
         None
     }
 }

@@ -172,7 +172,7 @@ impl Page for MemberSubset {
     fn describe(&self, cx: Context<'_>) -> Content {
         let message = self.read.and_then(|number| messages::find(cx.model, self.room, number));
         let mut rows =
-            Vec::from_iter(message.map(|message| Row::text(strings::quoted(&messages::excerpt_of(message)))));
+            Vec::from_iter(message.map(|message| Row::text(strings::quoted(&messages::excerpt_of(cx.model, message)))));
         let if_empty = if self.read.is_some() { strings::NO_READERS.tr() } else { strings::NOBODY_IS_BANNED.tr() };
         rows.extend(member_rows(self.room, &self.members, if_empty, cx.model));
         Content::rows(rows)

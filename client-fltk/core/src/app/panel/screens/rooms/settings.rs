@@ -91,10 +91,12 @@ fn topic_field(settings: &RoomSettings) -> FormField {
     FormField::new(Field::Topic, strings::TOPIC.tr(), &settings.topic).with_hint(strings::OPTIONAL.tr())
 }
 
-fn switches(settings: &RoomSettings, press: fn(Set) -> Press) -> Vec<Row> {
-    let RoomSettings { public, history, announce, .. } = *settings;
-    vec![
-        Row::switch(strings::PUBLIC.tr(), strings::PUBLIC_ABOUT.tr(), public, press(Set::Public(!public))),
+fn public_switch(&RoomSettings { public, .. }: &RoomSettings, press: fn(Set) -> Press) -> Row {
+    Row::switch(strings::PUBLIC.tr(), strings::PUBLIC_ABOUT.tr(), public, press(Set::Public(!public)))
+}
+
+fn other_switches(&RoomSettings { history, announce, .. }: &RoomSettings, press: fn(Set) -> Press) -> [Row; 2] {
+    [
         Row::switch(
             strings::SHARE_HISTORY.tr(),
             strings::SHARE_HISTORY_ABOUT.tr(),
@@ -125,7 +127,8 @@ impl Page for NewRoom {
             return Content::rows(vec![Row::text(strings::ADMINS_CREATE.tr())]);
         }
         let settings = self.edits.apply(None);
-        let mut rows = switches(&settings, Self::press);
+        let mut rows = vec![public_switch(&settings, Self::press)];
+        rows.extend(other_switches(&settings, Self::press));
         rows.push(Row::button(strings::CREATE_ROOM.tr(), Press::Submit));
         Content::form(vec![name_field(&settings), topic_field(&settings)], rows)
     }
@@ -175,7 +178,7 @@ impl Settings {
         Self { room, edits: Edits::default() }
     }
 
-    fn owner_rows(&self, room: &Room) -> Vec<Row> {
+    fn owner_rows(&self, room: &Room, cx: Context<'_>) -> Vec<Row> {
         let mut rows = vec![period_item(Period::Room(self.room), room.settings.days).with_icon(Icon::Clock)];
         if room.settings.archived {
             let unarchived = RoomSettings { archived: false, ..room.settings.clone() };
@@ -189,6 +192,10 @@ impl Settings {
                 Row::item(strings::ADD_A_WEBHOOK.tr(), strings::WEBHOOKS_ABOUT.tr(), Press::push(webhook))
                     .with_icon(Icon::Link),
             );
+            if cx.is_default_room(self.room) {
+                rows.push(Row::text(strings::DEFAULT_ROOM_STAYS.tr()));
+                return rows;
+            }
             rows.push(archive(self.room, &room.settings.name).link(Icon::Package, strings::ARCHIVE_ROOM_ITEM.tr()));
         }
         rows.push(delete(self.room, &room.settings.name).link(Icon::Trash, strings::DELETE_ROOM_ITEM.tr()));
@@ -210,7 +217,11 @@ impl Page for Settings {
         let settings = self.edits.apply(Some(&room.settings));
         let (fields, mut rows) = match room.role {
             _ if settings.archived => (Vec::new(), vec![Row::text(strings::ARCHIVED_ABOUT.tr())]),
-            Role::Owner => (vec![name_field(&settings), topic_field(&settings)], switches(&settings, Self::press)),
+            Role::Owner => {
+                let public = (!cx.is_default_room(self.room)).then(|| public_switch(&settings, Self::press));
+                let switches = public.into_iter().chain(other_switches(&settings, Self::press));
+                (vec![name_field(&settings), topic_field(&settings)], switches.collect())
+            }
             Role::Moderator => {
                 (vec![topic_field(&settings)], vec![Row::text(strings::OWNERS_CHANGE_OTHER_SETTINGS.tr())])
             }
@@ -226,7 +237,7 @@ impl Page for Settings {
             rows.push(settings_item(self.room, &room.settings, 1));
         }
         if room.role == Role::Owner {
-            rows.extend(self.owner_rows(room));
+            rows.extend(self.owner_rows(room, cx));
         }
         Content::form(fields, rows)
     }
