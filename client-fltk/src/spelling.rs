@@ -164,9 +164,9 @@ mod tests {
 
     #[test]
     fn word_is_right_in_any_language_of_the_user() {
-        let text = "The freezers isn’t Kühlschrank, *teh* colour color Samira.";
-        assert_eq!(mistakes(&speller(&["en-GB", "de-AT"]), text), ["teh", "color"]);
-        assert_eq!(mistakes(&speller(&["en-GB"]), text), ["Kühlschrank", "teh", "color"]);
+        let text = "The freezers isn’t Kühlschrank, *tqe* colour color Samira.";
+        assert_eq!(mistakes(&speller(&["en-GB", "de-AT"]), text), ["tqe", "color"]);
+        assert_eq!(mistakes(&speller(&["en-GB"]), text), ["Kühlschrank", "tqe", "color"]);
         assert!(mistakes(&speller(&["fr-FR"]), text).is_empty());
     }
 

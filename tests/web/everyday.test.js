@@ -4,14 +4,29 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { PHONE, composer, conversations, logIn, look, message, openConversation, startBrowser, startCluster, waitFor } from "./harness.js";
+import {
+  composer,
+  conversations,
+  logIn,
+  look,
+  message,
+  messages,
+  openConversation,
+  PHONE,
+  startBrowser,
+  startCluster,
+  waitFor,
+} from "./harness.js";
 import { startUpgradable } from "./support/builds.js";
 import { SIGNAL } from "./support/calls.js";
 import { installed, startDevice } from "./support/device.js";
 import { silence } from "./support/media.js";
 import { button, choose, chooseInMenu, openTab, panel, seed } from "./support/tour.js";
 
-const SCREENS = { 1280: { viewport: { width: 1280, height: 800 } }, 320: { ...PHONE, viewport: { width: 320, height: 640 } } };
+const SCREENS = {
+  1280: { viewport: { width: 1280, height: 800 } },
+  320: { ...PHONE, viewport: { width: 320, height: 640 } },
+};
 
 for (const [width, screen] of Object.entries(SCREENS)) {
   test(`everyday use at ${width} px`, async (t) => {
@@ -20,7 +35,6 @@ for (const [width, screen] of Object.entries(SCREENS)) {
     const browser = await startBrowser(t, screen);
     const page = await browser.open(cluster.url);
     await seed(cluster, page);
-    const aya = await cluster.device("aya", cluster.nodes[0]);
     await logIn(page, "mira");
 
     const visit = async (name) => {
@@ -40,6 +54,7 @@ for (const [width, screen] of Object.entries(SCREENS)) {
     await t.test("a section folds and stays folded, and the filter leaves what is unread", async () => {
       await listed("Sensor lab").waitFor();
       await visit("list");
+      await chooseInMenu(page, listed("Sensor lab"), "Mark as read");
       await button(page, "Favourites").click();
       await listed("Sensor lab").waitFor({ state: "detached" });
       await start();
@@ -48,6 +63,8 @@ for (const [width, screen] of Object.entries(SCREENS)) {
       await listed("Sensor lab").waitFor({ state: "detached" });
       await listed("Grant 2027").waitFor();
       await visit("unread");
+      await conversations(page).getByRole("searchbox").fill("nair priya");
+      await listed("@priya").waitFor();
     });
 
     await t.test("a thread is beside its conversation if there is space", async () => {
@@ -56,12 +73,16 @@ for (const [width, screen] of Object.entries(SCREENS)) {
       const thread = page.locator(".conversation");
       await composer(page).fill("The one with the mast");
       await button(page, "Send").click();
-      await message(thread, "The one with the mast").waitFor();
+      await messages(thread).filter({ hasText: "The one with the mast" }).waitFor();
       const beside = page.getByRole("region", { name: "Field trip" });
       assert.equal(await beside.isVisible(), isWide);
       await visit("thread");
       if (!isWide) return;
       await button(beside, "3 replies").waitFor();
+      await beside.getByText("Beautiful!").click();
+      await page.keyboard.type("a");
+      assert.equal(await composer(page).inputValue(), "a");
+      await page.keyboard.press("Backspace");
       await button(beside, "Message Field trip").click();
       await beside.waitFor({ state: "hidden" });
     });
@@ -88,7 +109,7 @@ for (const [width, screen] of Object.entries(SCREENS)) {
       await message(page, "All five stations are up.").waitFor();
     });
 
-    await t.test("Send stays in view below the recipients of a forward, which waits visibly", async () => {
+    await t.test("Send stays in view below the recipients of a forward", async () => {
       await start("Lunch");
       await chooseInMenu(page, message(page, "Always.").locator(".bubble"), "Forward…");
       await page.locator(".panel").getByText("Sensor lab").click();
@@ -98,8 +119,13 @@ for (const [width, screen] of Object.entries(SCREENS)) {
     });
 
     await t.test("audio plays on in a bar after the user has left its conversation", async () => {
+      const aya = await cluster.device("aya");
       const { content } = await aya.upload(silence(120));
-      await aya.write("send", { username: "mira", text: "the talk", files: [{ name: "talk.mp3", media_type: "audio/mpeg", content }] });
+      await aya.write("send", {
+        username: "mira",
+        text: "the talk",
+        files: [{ name: "talk.mp3", media_type: "audio/mpeg", content }],
+      });
       await start();
       await conversations(page).getByText("the talk").click();
       await button(page, "Play").click();
@@ -107,7 +133,7 @@ for (const [width, screen] of Object.entries(SCREENS)) {
       await waitFor("playback", async () => (await position()) > 0);
       await page.goBack();
       const bar = page.getByRole("region", { name: "Now playing" });
-      await bar.waitFor();
+      await bar.getByText("talk.mp3").waitFor();
       const left = await position();
       await waitFor("further playback", async () => (await position()) > left + 0.2);
       await visit("playing");
@@ -116,6 +142,7 @@ for (const [width, screen] of Object.entries(SCREENS)) {
     });
 
     await t.test("an incoming call fills a phone's screen", async () => {
+      const aya = await cluster.device("aya");
       const { conversation } = await aya.ask("open", { username: "mira" });
       await aya.ask("signal", { conversation, call: 7, kind: SIGNAL.ring, from_endpoint: 1 });
       const card = page.getByRole("region", { name: "Incoming call" });
@@ -128,7 +155,10 @@ for (const [width, screen] of Object.entries(SCREENS)) {
     await t.test("devices, the audit log and the servers", async () => {
       await start();
       await openTab(page, "Settings");
-      await page.getByText(/^added .* last seen/).last().scrollIntoViewIfNeeded();
+      await page
+        .getByText(/^added /)
+        .last()
+        .scrollIntoViewIfNeeded();
       await visit("devices");
       await openTab(page, "Admin");
       await choose(page, "Audit log");
@@ -147,19 +177,29 @@ for (const [width, screen] of Object.entries(SCREENS)) {
 }
 
 test("the browser's own reload works at every moment of an upgrade", async (t) => {
-  const { cluster, serve } = await startUpgradable(t);
+  const { cluster, upgrade } = await startUpgradable(t);
   const { page } = await startDevice(t, cluster, "ann", await cluster.user("bob"));
   await installed(page);
 
   for (const [index, state] of ["unknown", "installing", "installed", "activating", "activated"].entries()) {
-    await serve(state, index + 1);
+    await upgrade(state, index + 1);
     if (state !== "unknown") await page.evaluate(waitForUpdate, state);
-    await waitFor("the new build", async () => {
-      await page.reload();
-      await message(page, "hello").waitFor();
-      return (await page.content()).includes(`/v/${state}/`);
-    });
+    await page.reload();
+    await message(page, "hello").waitFor();
+    const isNew = async () => (await page.locator(`script[src^="/v/${state}/"]`).count()) > 0;
+    await waitFor(
+      `the build "${state}" or its offer`,
+      async () => (await isNew()) || button(page, "Reload").isVisible(),
+    );
+    await page.reload();
+    await message(page, "hello").waitFor();
+    assert.ok(await isNew(), state);
   }
+
+  // This is what a page does that the previous service worker has served at the last moment.
+  const script = await page.evaluate(async () => (await fetch("/v/installed/main.js")).text());
+  await Promise.all([page.waitForEvent("load"), page.evaluate(script)]);
+  await message(page, "hello").waitFor();
 });
 
 /** Runs in the page. Looks for a new service worker, and waits until that has reached a state. */

@@ -43,7 +43,7 @@ test("on a slow link, an old pin leads to a thread whose replies are far apart",
   await page.keyboard.type("Found it");
   await page.keyboard.press("Enter");
   const thread = page.locator(".conversation");
-  await message(thread, "Are you sure?").waitFor();
+  await messages(thread).filter({ hasText: "Are you sure?" }).waitFor();
   assert.equal((await waitForNewest("Found it")).reply_to, original);
   await thread.getByRole("log").getByText("3 replies").waitFor();
   assert.equal(await messages(thread).count(), 4);

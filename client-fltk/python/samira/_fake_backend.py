@@ -160,9 +160,9 @@ class FakeBackend:
         item = {"conversation": chat.id, "number": chat.last_number + 1, "id": next(self._ids)}
         stored = Stored({**item, "sender": sender, "time_ms": _now_ms()})
         stored.item.update((key, body[key]) for key in ("files", "reply_to", "forwarded") if body.get(key))
-        if original := chat.messages.get(body.get("reply_to", 0)):
-            if thread := original.item.get("thread") or original.item.get("reply_to"):
-                stored.item["thread"] = thread
+        original = chat.messages.get(body.get("reply_to", 0))
+        if original and (thread := original.item.get("thread") or original.item.get("reply_to")):
+            stored.item["thread"] = thread
         self._set_text(chat, stored, body, lines)
         chat.last_number += 1
         chat.messages[chat.last_number] = stored

@@ -170,7 +170,8 @@ impl LoginPage {
         let offset = Rc::new(Cell::new(0));
         let drawn = Rc::clone(&offset);
         let page = canvas(ui, move |page, ui| draw(page, drawn.get(), ui));
-        let (scrolled, posted) = (Rc::clone(&offset), ui.clone());
+        let scrolled = Rc::clone(&offset);
+        let posted = ui.clone();
         group.handle(move |_, event| {
             let Some(turns) = wheel().filter(|_| event == Event::MouseWheel) else { return false };
             scrolled.update(|offset| offset + turns * WHEEL);

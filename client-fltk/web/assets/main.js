@@ -57,6 +57,14 @@
     window.installPrompt = event;
   });
 
+  // If a newer build takes over while this one loads, the remaining files may be gone. Nothing was typed yet, so start again.
+  var hasStarted = false;
+  if (navigator.serviceWorker && navigator.serviceWorker.controller) {
+    navigator.serviceWorker.addEventListener("controllerchange", function () {
+      if (!hasStarted) location.reload();
+    });
+  }
+
   // Start the worker now, so that it reads the profile while the page loads. If this fails, the WebAssembly module
   // tries again, and can fall back to a dedicated worker.
   var worker;
@@ -81,6 +89,9 @@
           return loaded[0].start_page(WORKER, worker);
         });
       });
+    })
+    .then(function () {
+      hasStarted = true;
     })
     .catch(function (error) {
       console.error(error);

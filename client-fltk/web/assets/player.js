@@ -3,7 +3,7 @@
 //
 // The state is kept here and not in the elements, because a message's row is rebuilt whenever somebody reacts to it.
 // Only one file plays at a time, because each holds a transfer open. While its row is not in the page, as after the
-// user has left the conversation, it goes on in the bar `.now-playing`, with the browser's own controls.
+// user has left the conversation, it goes on in the bar `.now-playing`, whose controls this module drives too.
 
 import { sleep } from "./files.js";
 
@@ -22,6 +22,7 @@ let video;
  * The file that is playing or paused, if there is one:
  *
  * - `id`: the `data-id` of its players. There are several if it was forwarded within the conversation.
+ * - `name`: what the bar calls it.
  * - `ordinal`: which of those players shows it.
  * - `media`: `audio` or `video`.
  * - `serial`: the number of its download in the view model.
@@ -56,7 +57,7 @@ export function startPlayer() {
     media.crossOrigin = "anonymous";
     media.onloadedmetadata = seekToStart;
     media.onerror = handleError;
-    for (const type of ["play", "playing", "pause", "waiting", "seeked"]) media.addEventListener(type, paintCurrent);
+    for (const type of ["play", "playing", "pause", "timeupdate", "waiting", "seeked"]) media.addEventListener(type, paintCurrent);
   }
   // A video stays open at its end, because it may be in full screen.
   audio.onended = stop;
@@ -85,11 +86,12 @@ export function play(serial, fileId, isVideo, url) {
   const staysPaused = isRetry && media.paused && media.readyState > media.HAVE_NOTHING;
   const players = playersOf(id);
   const ordinal = isRetry ? current.ordinal : players.findIndex((player) => player.isInFocusedRow);
+  const name = players[0]?.querySelector(".file-name, .sr-only")?.textContent ?? players[0]?.querySelector("img")?.alt ?? current?.name;
   stop();
   if (players.length === 0 && !wasInBar) return Promise.resolve();
 
   return new Promise((end, fail) => {
-    current = { id, ordinal, media, serial, end, fail };
+    current = { id, name, ordinal, media, serial, end, fail };
     media.src = url;
     if (!isVideo) setSpeed(speed);
     const player = place();
@@ -147,14 +149,29 @@ function place() {
   const players = playersOf(current.id);
   const player = players[current.ordinal] ?? players.at(-1);
   if (player && current.media.parentElement !== player) player.append(current.media);
-  audio.controls = false;
   for (const each of players) each.paint();
   return player;
 }
 
 function moveToBar() {
-  audio.controls = true;
   document.querySelector(".now-playing").prepend(current.media);
+  paintBar();
+}
+
+function paintBar() {
+  const { media, name } = current;
+  const bar = media.parentElement;
+  const toggle = bar.querySelector(".toggle");
+  bar.toggleAttribute("data-is-playing", !media.paused);
+  toggle.setAttribute("aria-label", media.paused ? toggle.dataset.play : toggle.dataset.pause);
+  setText(bar.querySelector(".name"), name);
+  setText(bar.querySelector(".time"), formatTime(media.currentTime));
+}
+
+/** Pauses or resumes what plays in the bar. */
+export function togglePlayer() {
+  if (current?.media.paused) resume();
+  else pause();
 }
 
 function seekToStart({ target: media }) {
@@ -190,7 +207,8 @@ async function handleError({ target: media }) {
 /** Paints the player of the current file, and does so again in every frame while audio plays. */
 function paintCurrent() {
   cancelAnimationFrame(animationFrame);
-  if (current) playerOf(current.media)?.paint();
+  if (current?.media.parentElement?.matches(".now-playing")) paintBar();
+  else if (current) playerOf(current.media)?.paint();
   if (current?.media === audio && !audio.paused) animationFrame = requestAnimationFrame(paintCurrent);
 }
 

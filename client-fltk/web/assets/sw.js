@@ -160,6 +160,15 @@ async function respond(event, url) {
   return response;
 }
 
+// A reload begins an update, so this worker may take over after its predecessor has served the page. The server no longer has
+// the files of that page, which would show its splash screen for ever. So its first script is one that loads the page again.
+async function restartPage(event) {
+  const client = await self.clients.get(event.clientId);
+  const getsThisBuild = client && new URL(client.url).pathname === PAGE && (await readCached(PAGE));
+  if (!getsThisBuild) return fetch(event.request);
+  return new Response("location.reload();", { headers: { ...HEADERS, "content-type": TYPES.js } });
+}
+
 /** Translates the title or the body of a push. `wording` is absent for a name or a message, which stays as it is. */
 function translate(english, wording, pushTemplates) {
   const template = pushTemplates?.get(wording?.template);
@@ -228,7 +237,9 @@ self.addEventListener("message", (event) => {
 
 self.addEventListener("fetch", (event) => {
   const { origin, pathname } = new URL(event.request.url);
-  if (origin === self.origin && event.request.method === "GET" && FILES.has(pathname)) event.respondWith(respond(event, pathname));
+  if (origin !== self.origin || event.request.method !== "GET") return;
+  if (FILES.has(pathname)) event.respondWith(respond(event, pathname));
+  else if (/^\/v\/\w+\/main\.js$/.test(pathname)) event.respondWith(restartPage(event));
 });
 
 self.addEventListener("push", (event) => event.waitUntil(announce(event.data)));

@@ -340,7 +340,10 @@ fn device(ui: Ui, id: u64) -> AnyView {
         Some((strings::device(listed, app.now_ms), (!listed.own).then_some(label)))
     });
     widgets::show_some(state, move |((name, seen), revoke_label)| {
-        let mut content = vec![leading(Icon::Laptop), block("lines", vec![text("", name), text("detail", seen)])];
+        let mut content = vec![
+            leading(Icon::Laptop),
+            block("lines", vec![text("", name), text("detail", seen.replace(" · ", "\n"))]),
+        ];
         if let Some(label) = revoke_label {
             content.push(button(Style::Link, label, move || ui.post(Input::Revoke(id))));
         }

@@ -58,14 +58,14 @@ pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts:
     html::div()
         .class("app")
         .on(ev::capture(ev::click), close_overlay_on_navigation)
-        .child(vec![alarms::view(ui), banners.into_any(), now_playing(), content.into_any(), question::view(ui)])
+        .child(vec![
+            alarms::view(ui),
+            banners.into_any(),
+            conversation::now_playing(),
+            content.into_any(),
+            question::view(ui),
+        ])
         .into_any()
-}
-
-/// The bar into which `player.js` moves what plays while its message is not on the screen.
-fn now_playing() -> AnyView {
-    let stop = icon_button(Icon::Close, strings::STOP_PLAYING.tr(), |_| crate::browser::files::stop_player());
-    html::section().class("now-playing").attr("aria-label", strings::NOW_PLAYING.tr()).child(stop).into_any()
 }
 
 fn reload() {

@@ -300,7 +300,7 @@ impl Effects {
                 let message = Message { id, conversation, number, sender, time_ms, text, device, seq, notice, details };
                 (receivers, EffectKind::Message(Arc::new(message)))
             }
-            // It directly follows the change that adds the message.
+            // For a new message, it directly follows the change that adds it.
             Change::ThreadJoined { conversation, number, thread } => {
                 if let Some(Effect { kind: EffectKind::Message(added), .. }) = self.effects.last_mut()
                     && (added.conversation, added.number) == (conversation, number)

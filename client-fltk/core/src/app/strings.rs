@@ -295,7 +295,8 @@ pub fn dotted<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
 pub fn pattern(typed: &str) -> String {
     match typed.trim().trim_start_matches('@') {
         "" => String::new(),
-        text if text.contains(['*', '?']) => text.to_owned(),
+        // Servers match words in any order only in a pattern without wildcards.
+        text if text.contains(['*', '?', ' ', ',']) => text.to_owned(),
         text => format!("*{text}*"),
     }
 }

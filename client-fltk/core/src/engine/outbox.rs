@@ -45,7 +45,8 @@ use super::uploader::Uploader;
 use crate::command::{Answer, Failure, Ticket};
 use crate::limits::{FIELD_BYTES_MAX, OUTBOX_MAX, WRITES_MAX};
 use crate::model::{
-    Delta, EncodedRequest, Model, Outgoing, References, Refusal, Target, Text, Write, WriteState, is_orphaned,
+    Delta, EncodedRequest, Forwarding, Model, Outgoing, References, Refusal, Target, Text, Write, WriteState,
+    is_orphaned,
 };
 
 /// Error text for a write to an orphaned conversation, which this device still has but the servers have lost.
@@ -263,6 +264,10 @@ impl Outbox {
     /// Replaces the unsent write with the outbox key `key`: queues `write` and, if that succeeds, cancels the old
     /// write.
     pub(super) fn resend(&mut self, local: &mut Local, ticket: Ticket, key: u64, write: Write) {
+        // After a restore, its number may be that of another message.
+        if matches!(write.forwarding(), Some(Forwarding::Copy { .. })) {
+            return local.reject(ticket, "a forward cannot be sent again: forward the message once more");
+        }
         let is_unsent = |outgoing: &Outgoing| matches!(outgoing.state, WriteState::Queued | WriteState::Refused(_));
         if !local.model.outbox.get(&key).is_some_and(is_unsent) {
             return local.answer(ticket, Err(Failure::TooLate));
@@ -399,6 +404,9 @@ impl Outbox {
         self.queued.remove(&key);
         local.change(Delta::Dropped { key });
         self.answer_write(local, key, Err(Failure::Cancelled));
+        if let Some((comment, refusal)) = forwards::comment_left_alone(&local.model, key) {
+            self.refuse_queued(local, comment, refusal);
+        }
     }
 
     /// Assigns sequence numbers to queued writes, as far as the session allows.
@@ -708,9 +716,7 @@ impl Outbox {
     /// none, as in [`Outgoing::seq`].
     fn refused(&mut self, local: &mut Local, key: u64, seq: u64, refusal: Refusal) {
         let is_send = local.model.outbox.get(&key).is_some_and(|outgoing| outgoing.write.is_send());
-        if refusal.code == Code::NoSuchMessage {
-            forwards::erase_copy(local, key);
-        }
+        forwards::erase_copy(local, key);
         local.change(Delta::WriteState { key, seq, state: WriteState::Refused(refusal.clone()) });
         if !is_send && seq == 0 {
             local.change(Delta::Dropped { key });

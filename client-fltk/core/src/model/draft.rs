@@ -24,7 +24,7 @@ pub struct DraftState {
     pub files: Vec<(Prepared, bool)>,
     /// The person whom the draft is for, if their conversation is [provisional](super::provisional).
     #[serde(default)]
-    pub recipient: Option<Contact>,
+    pub recipient: Option<Box<Contact>>,
     /// During an edit: the number of the message to which the hidden text replies.
     #[serde(default)]
     pub hidden_reply_to: Option<u64>,

@@ -136,7 +136,7 @@ impl Model {
     /// Brings the provisional conversations up to date after the model has changed. It removes and returns those that
     /// continue under another id, and adds one for each draft or unsent message that would otherwise not be shown.
     pub fn settle_provisional(&mut self) -> Vec<Renumbered> {
-        let drafted = self.drafts.iter().filter_map(|(&id, draft)| Some((id, draft.state.recipient.clone()?)));
+        let drafted = self.drafts.iter().filter_map(|(&id, draft)| Some((id, *draft.state.recipient.clone()?)));
         let contacts = BTreeMap::from_iter(drafted.chain(self.provisional.clone()));
         let mut renumbered = Vec::new();
         for (from, contact) in contacts {
@@ -224,7 +224,8 @@ mod tests {
     fn drafts_and_unsent_messages_get_their_conversations_back_after_a_restart() {
         let contact = Contact::Person(person(BO));
         let id = model().begin_direct(&contact);
-        let draft = Draft { text: "half".into(), state: DraftState { recipient: Some(contact), ..Default::default() } };
+        let draft =
+            Draft { text: "half".into(), state: DraftState { recipient: Some(contact.into()), ..Default::default() } };
 
         let mut restarted = model();
         restarted.apply(&Delta::Cursor { cursor: 1, synced: false });

@@ -35,7 +35,9 @@ impl Field {
         let Some((place, speller)) = place.zip(self.speller()) else { return Vec::new() };
         let word = self.value()[place.clone()].to_owned();
         let correct = |suggestion: String| {
-            let (field, place, label) = (self.clone(), place.clone(), suggestion.clone());
+            let field = self.clone();
+            let place = place.clone();
+            let label = suggestion.clone();
             let replace = move || {
                 field.update(|buffer| buffer.select(place));
                 field.insert(&suggestion);

@@ -71,6 +71,8 @@ extern "C" {
     fn cancel_player(serial: f64);
     #[wasm_bindgen(js_name = stop)]
     pub(crate) fn stop_player();
+    #[wasm_bindgen(js_name = togglePlayer)]
+    pub(crate) fn toggle_player();
 }
 
 #[wasm_bindgen(raw_module = "./recorder.js")]

@@ -33,6 +33,7 @@ use crate::widgets;
 use composer::Composer;
 pub(crate) use composer::focus;
 use log::Log;
+pub(crate) use player::now_playing;
 
 /// View of whichever conversation is open. It stays mounted, and may be hidden with `display: none`.
 pub(crate) fn view(ui: Ui) -> AnyView {

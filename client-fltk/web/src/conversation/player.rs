@@ -1,15 +1,15 @@
-//! The controls for audio and video. They have no listeners: `assets/player.js` handles and updates them, and finds them
-//! by their classes.
+//! The controls for audio and video. `assets/player.js` handles and updates them, and finds them by their classes.
 
 use std::fmt::Write as _;
 
 use client_core::app::files::Shape;
 
 use super::file_actions::PRESS_FILE;
+use crate::browser::files::{stop_player, toggle_player};
 use crate::leptos::prelude::*;
-use crate::leptos::{html, svg};
+use crate::leptos::{ev, html, svg};
 use crate::strings;
-use crate::widgets::{Icon, icon, text};
+use crate::widgets::{Icon, icon, icon_button, text};
 
 /// Bars of a waveform. More would run together in a bubble on a small phone.
 const BARS: usize = 40;
@@ -48,6 +48,23 @@ pub(super) fn toggle(source: Source<'_>) -> AnyView {
         .attr("data-play", strings::PLAY.tr())
         .attr("data-pause", strings::PAUSE.tr())
         .child(vec![icon(Icon::Play), icon(Icon::Pause)])
+        .into_any()
+}
+
+/// The bar into which `player.js` moves what plays while its message is not on the screen.
+pub(crate) fn now_playing() -> AnyView {
+    let toggle = html::button()
+        .class("toggle round")
+        .attr("aria-label", strings::PAUSE.tr())
+        .attr("data-play", strings::PLAY.tr())
+        .attr("data-pause", strings::PAUSE.tr())
+        .on(ev::click, |_| toggle_player())
+        .child(vec![icon(Icon::Play), icon(Icon::Pause)]);
+    let stop = icon_button(Icon::Close, strings::STOP_PLAYING.tr(), |_| stop_player());
+    html::section()
+        .class("now-playing")
+        .attr("aria-label", strings::NOW_PLAYING.tr())
+        .child(vec![toggle.into_any(), text("name", ""), text("time", ""), stop])
         .into_any()
 }
 

@@ -12,7 +12,6 @@ use super::alarm_lifecycle::rules_0_2;
 use super::blocks::{Contact, require_reach};
 use super::revisions::{find_message, is_outcome_of_revision, may_mention_all};
 use super::rooms::timeline;
-use super::threads;
 use crate::message::Details;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::rule::{Context, RuleResult, change_number, require};
@@ -107,7 +106,7 @@ pub(super) fn annotate<S: State>(
     state.write(&Change::MessageAnnotated { conversation, number, pinned, replies, changed })
 }
 
-/// Deletes an existing message. An open alarm outlives its message.
+/// Deletes an existing message, which the messages above it in its thread then no longer count. An open alarm outlives its message.
 pub(super) fn delete_message<S: State>(
     state: &mut S,
     at: Context,
@@ -115,8 +114,15 @@ pub(super) fn delete_message<S: State>(
     number: u64,
 ) -> Result<(), S::Error> {
     rules_0_2::end_if_removed(state, at, conversation, number..=number)?;
-    let details = state.details(conversation, number, 0)?;
+    let deleted = state.details(conversation, number, 0)?;
     let changed = change_number(state);
     state.write(&Change::MessageDeleted { conversation, number, changed })?;
-    threads::remove_reply(state, conversation, &details)
+    if let Some(thread) = deleted.first_of_thread().filter(|_| at.has_0_3_rules()) {
+        // A reply to it may still be on its way.
+        state.write(&Change::ThreadJoined { conversation, number, thread })?;
+    }
+    for above in [deleted.thread, deleted.references.reply_to] {
+        annotate(state, conversation, above, |details| details.replies = details.replies.saturating_sub(1))?;
+    }
+    Ok(())
 }

@@ -38,10 +38,10 @@ fn class_of<S: State>(state: &S, by: u64, act: AdminAct) -> Result<AuditClass, S
         return Ok(AuditClass::Alarm);
     }
     let is_by_admin = by == 0 || state.user(by)?.is_some_and(|account| account.flags.admin);
-    Ok(match act {
-        _ if is_by_admin => AuditClass::Admin,
+    Ok(match (is_by_admin, act == AdminAct::DeleteAccount) {
+        (true, _) => AuditClass::Admin,
         // Anybody can delete their own account, which must not push out what moderators have done.
-        AdminAct::DeleteAccount => AuditClass::SignIn,
-        _ => AuditClass::Moderation,
+        (false, true) => AuditClass::SignIn,
+        (false, false) => AuditClass::Moderation,
     })
 }

@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 
 use super::annotations::annotate;
-use crate::message::Details;
 use crate::rule::Context;
 use crate::state::{Change, Rows, State};
 
@@ -24,14 +23,6 @@ pub(super) fn add_reply<S: State>(
         annotate(state, conversation, thread, |first| first.replies += 1)?;
     }
     annotate(state, conversation, reply_to, |original| original.replies += 1)
-}
-
-/// Stops counting a deleted message, which had these details.
-pub(super) fn remove_reply<S: State>(state: &mut S, conversation: u64, deleted: &Details) -> Result<(), S::Error> {
-    for above in [deleted.thread, deleted.references.reply_to] {
-        annotate(state, conversation, above, |details| details.replies = details.replies.saturating_sub(1))?;
-    }
-    Ok(())
 }
 
 /// Adds the replies to replies that earlier releases have stored to their threads.

@@ -802,7 +802,7 @@ pub enum Change<'a> {
         /// Id of their user; `None` for all users.
         user: Option<u64>,
     },
-    /// A reply to a reply joins the thread of that one.
+    /// A reply to a reply joins the thread of that one, or the tombstone of a reply keeps its thread.
     ThreadJoined {
         /// Id of the conversation.
         conversation: u64,

@@ -113,7 +113,8 @@ pub(crate) fn annotate(
 }
 
 pub(crate) fn set_thread(connection: &Connection, (conversation, number): Key, thread: u64) -> rusqlite::Result<()> {
-    let statement = "UPDATE details SET thread = ?3 WHERE conversation = ?1 AND number = ?2";
+    let statement =
+        "INSERT INTO details (conversation, number, thread) VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET thread = ?3";
     connection.write(statement, [conversation, number, thread].map(sql))
 }
 

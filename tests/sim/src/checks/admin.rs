@@ -352,14 +352,20 @@ impl Administration {
     /// Records the thread of a new message. A reply to a reply must name the first message above it.
     fn check_thread(&mut self, position: Position, reply_to: u64, group: &Group<'_>) -> Result<()> {
         let original = (position.0, reply_to);
-        let expected = self.threads.get(&original).copied().filter(|_| self.messages.contains_key(&original));
-        let named = group.rows.iter().find_map(|row| match *row {
+        let expected = self.threads.get(&original).copied();
+        let is_before_deletion = |row: &&Row| !matches!(**row, Row::Deletion { conversation, number, .. } if (conversation, number) == position);
+        let named = group.rows.iter().take_while(is_before_deletion).find_map(|row| match *row {
             Row::Thread { position: joined, first } if joined == position => Some(first),
             _ => None,
         });
-        ensure!(named == expected, "a thread has everything below its first message: {position:?} is in {named:?}");
+        // A tombstone keeps the thread, but expiry leaves none.
+        let is_forgotten = named.is_none() && !self.messages.contains_key(&original);
+        ensure!(
+            named == expected || is_forgotten,
+            "a thread has everything below its first message: {position:?} is in {named:?}"
+        );
         if reply_to != 0 {
-            self.threads.insert(position, expected.unwrap_or(reply_to));
+            self.threads.insert(position, named.unwrap_or(reply_to));
         }
         Ok(())
     }

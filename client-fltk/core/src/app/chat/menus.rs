@@ -293,7 +293,11 @@ impl OpenChat<'_> {
         // A refused message has lost its place among the others.
         let edit = if is_refused { Compose::Rewrite(key) } else { Compose::EditUnsent(key) };
         let mut items = group([
-            optional(Icon::Retry, strings::RESEND.tr(), (may_rewrite && is_refused).then_some(Compose::Resend(key))),
+            optional(
+                Icon::Retry,
+                strings::RESEND.tr(),
+                (may_rewrite && is_refused && !is_forward).then_some(Compose::Resend(key)),
+            ),
             optional(Icon::Edit, strings::EDIT_UNSENT.tr(), (may_rewrite && is_text).then_some(edit)),
             self.copy_text(row_id),
             optional(Icon::Code, strings::COPY_CODE_ITEM.tr(), self.copy_code(row_id)),

@@ -472,7 +472,7 @@ impl Chat {
         self.check_target(model, out);
         self.fetch_quotes(found, out);
         if let Some(thread) = &mut self.thread {
-            thread.refresh(found, &self.loaded, out);
+            thread.refresh(found, out);
         }
     }
 

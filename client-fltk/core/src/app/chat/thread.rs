@@ -11,7 +11,7 @@ use wire::v2::Request;
 use super::content::RowId;
 use crate::app::base::{self, Output, Reply, Requests};
 use crate::command::{Answer, Command, MessageSearch};
-use crate::model::{Conversation, Model, Spans, Write};
+use crate::model::{Conversation, Model, Write};
 
 /// Most replies that are searched for. Those of a longer thread are still in the conversation.
 const REPLIES_MAX: usize = 1_000;
@@ -131,18 +131,17 @@ impl Thread {
         (read + 1..=found.last_number).take_while(is_passed).last().unwrap_or(read)
     }
 
-    /// Lets [`Thread::refresh`] repeat the requests that have failed.
+    /// Lets [`Thread::refresh`] repeat the requests that have failed, and look for replies that were missed meanwhile.
     pub(super) fn retry(&mut self) {
+        self.has_searched = false;
         if std::mem::take(&mut self.has_failed) {
-            self.has_searched = false;
             self.hits.clear();
             self.is_truncated = false;
         }
     }
 
-    /// Collects the messages of the thread from the model, and requests those that it lacks. `loaded` are the numbers for
-    /// which all messages are in memory.
-    pub(super) fn refresh(&mut self, found: &Conversation, loaded: &Spans, out: &mut Output) {
+    /// Collects the messages of the thread from the model, and requests those that it lacks.
+    pub(super) fn refresh(&mut self, found: &Conversation, out: &mut Output) {
         // Deleted replies belong to it too, because replies that release 0.2.0 has stored name only their originals.
         let mut members = BTreeSet::from([self.root]);
         for (&number, message) in found.messages.range(self.root + 1..) {
@@ -156,7 +155,7 @@ impl Thread {
         self.shown = members.into_iter().filter(|number| stored(number).is_some()).collect();
 
         let has_all = stored(&self.root).is_some_and(|first| self.reply_count() >= first.details().replies);
-        if !has_all && !self.has_searched && !loaded.covers(self.root, found.last_number) {
+        if !has_all && !self.has_searched {
             self.has_searched = true;
             self.search(found.id, 0, out);
             self.wanted.insert(self.root);

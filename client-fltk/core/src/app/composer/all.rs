@@ -377,8 +377,12 @@ impl Composers {
     }
 
     /// Follows the unsent messages that are being edited. Call this before the model applies the deltas.
-    pub(in crate::app) fn follow_unsent_edits(&mut self, deltas: &[Delta], model: &Model) {
-        self.by_conversation.values_mut().for_each(|composer| composer.follow_unsent_edit(deltas, model));
+    pub(in crate::app) fn follow_unsent_edits(&mut self, deltas: &[Delta], cx: Context<'_>) {
+        for composer in self.by_conversation.values_mut() {
+            if composer.follow_unsent_edit(deltas, cx.model) {
+                self.save_at_ms.get_or_insert(cx.now_ms + SAVE_AFTER_MS);
+            }
+        }
     }
 
     /// Marks the composers of the rooms that `deltas` delete. Call this before the model applies the deltas, because the

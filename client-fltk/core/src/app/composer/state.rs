@@ -277,7 +277,7 @@ impl Composer {
             composing: self.mode_outside_thread(),
             chosen: self.chosen.clone(),
             files: self.stagings().flat_map(Staging::drafted).collect(),
-            recipient: model.contact(self.conversation).filter(|_| self.has_content()).cloned(),
+            recipient: model.contact(self.conversation).filter(|_| self.has_content()).cloned().map(Box::new),
             hidden_reply_to: self.hidden_reply_to,
         };
         Draft { text: join_lines(texts).into(), state }

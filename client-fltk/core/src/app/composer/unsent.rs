@@ -5,7 +5,7 @@ use super::state::{Composer, Pending};
 use crate::app::base::Output;
 use crate::command::Command;
 use crate::mentions;
-use crate::model::{Composing, Delta, Model, References, Text, Write, WriteState};
+use crate::model::{Composing, Delta, Model, Outgoing, References, Text, Write, WriteState};
 
 /// The text of the message in the outbox that has this key.
 pub(super) fn unsent_text(model: &Model, key: u64) -> Option<&Text> {
@@ -44,9 +44,10 @@ impl Composer {
     }
 
     /// Turns the edit into one of the stored message if `deltas` store it. The model must not have applied them yet.
-    pub(super) fn follow_unsent_edit(&mut self, deltas: &[Delta], model: &Model) {
-        let Composing::EditUnsent(edited_key, ref text) = self.mode else { return };
-        let mut own_seq = model.outbox.get(&edited_key).map_or(0, |outgoing| outgoing.seq);
+    /// Returns whether it has changed the mode.
+    pub(super) fn follow_unsent_edit(&mut self, deltas: &[Delta], model: &Model) -> bool {
+        let Composing::EditUnsent(edited_key, ref text) = self.mode else { return false };
+        let Some(mut own_seq) = self.unsent(edited_key, model).map(|outgoing| outgoing.seq) else { return false };
         // The reply and the echo arrive in any order.
         let stored = deltas.iter().find_map(|delta| match *delta {
             Delta::WriteState { key, seq, ref state } if key == edited_key => {
@@ -59,12 +60,18 @@ impl Composer {
         if let Some(number) = stored {
             self.mode = Composing::Edit(number, text.clone());
         }
+        stored.is_some()
+    }
+
+    /// The message of this conversation with this key. After a restart, a key in a draft may have gone to another's.
+    fn unsent<'m>(&self, key: u64, model: &'m Model) -> Option<&'m Outgoing> {
+        model.outgoing(self.conversation).find(|outgoing| outgoing.key == key)
     }
 
     /// Keeps the edited text as a draft if its message has left the outbox in another way.
     pub(super) fn end_stranded_edit(&mut self, model: &Model, out: &mut Output) {
         if let Composing::EditUnsent(key, text) = self.mode.clone()
-            && !model.outbox.contains_key(&key)
+            && self.unsent(key, model).is_none()
         {
             self.mode = self.hidden_reply_to.take().map_or(Composing::New, Composing::Reply);
             self.show_text(out);

@@ -69,7 +69,9 @@ impl Avatar {
         match words().find(is_code) {
             Some(code) => code.to_owned(),
             // In scripts without capitals, two initials would read as a word.
-            None if name.contains(char::is_lowercase) => words().take(2).map(initial).collect(),
+            None if name.contains(char::is_lowercase) => {
+                words().filter(|word| word.starts_with(char::is_alphabetic)).take(2).map(initial).collect()
+            }
             None => initial(name),
         }
     }
@@ -152,6 +154,6 @@ mod tests {
             Avatar::of_room(&RoomSettings { name: name.to_owned(), ..RoomSettings::default() }, false).letters()
         };
         let names = ["Class 7b", "Class 10a", "staff-room", "Budget 2027", "General", "物理 实验", "🎉"];
-        assert_eq!(names.map(letters), ["7b", "10a", "SR", "B2", "G", "物", "🎉"]);
+        assert_eq!(names.map(letters), ["7b", "10a", "SR", "B", "G", "物", "🎉"]);
     }
 }

@@ -70,7 +70,7 @@ pub fn excerpt(text: &str) -> String {
 }
 
 fn beginning(text: &str) -> String {
-    strings::with_files_described(&text[..text.floor_char_boundary(EXCERPT_BYTES)]).into()
+    strings::with_files_described(&text[..text.floor_char_boundary(EXCERPT_BYTES)])
 }
 
 /// Joins the lines with spaces, and the items of a list with a separator, which shows where one ends.

@@ -279,7 +279,7 @@ impl Cards<'_> {
         let mut cards = Vec::from_iter(attachments.iter().map(|attachment| self.in_message(attachment, outbox_key)));
         cards.sort_by_key(|card| card.picture.is_none());
         let count = cards.iter().filter(|card| card.picture.is_some()).count();
-        if let Some(key) = outbox_key.filter(|_| attachments.len() > 1) {
+        if let Some(key) = outbox_key.filter(|_| count > 1 && count == cards.len()) {
             share_progress(&mut cards, key);
         }
         if count > 1 {
@@ -432,7 +432,7 @@ pub(in crate::app) fn menu_items(cards: Vec<Card>, attachments: &[Attachment], i
     }
 }
 
-/// Leaves the progress of the queued message with the outbox key `key` to its first card, because it is that of all files.
+/// Leaves the progress of the queued album with the outbox key `key` to its first card, because it is that of all files.
 /// Its button then cancels all of them.
 fn share_progress(cards: &mut [Card], key: u64) {
     let [first, others @ ..] = cards else { return };

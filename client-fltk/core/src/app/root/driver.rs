@@ -71,7 +71,7 @@ impl App {
         let open_room = workspace.open_room_name(cx.model);
         alarms.note_refusals(deltas, cx.model);
         workspace.composers.keep_refused_edits(deltas, cx, out);
-        workspace.composers.follow_unsent_edits(deltas, cx.model);
+        workspace.composers.follow_unsent_edits(deltas, cx);
         workspace.composers.note_deleted_rooms(deltas, cx.model, out);
         notifier.note_unread(cx);
         self.session.downloads.stop_playing_deleted(deltas, &self.model, &mut self.out);

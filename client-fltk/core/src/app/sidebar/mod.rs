@@ -11,5 +11,4 @@ mod state;
 
 pub use entry::ListEntry;
 pub use menus::{main_menu, start_menu};
-pub use sections::SectionHead;
-pub use state::{Input, Listed, Sidebar, SidebarView};
+pub use state::{Input, Listed, SectionHead, Sidebar, SidebarView};

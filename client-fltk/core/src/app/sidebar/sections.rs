@@ -1,34 +1,11 @@
 //! The list without a search: its sections, and the filter for unread conversations.
 
-use super::state::{Listed, SidebarView};
+use super::state::{Listed, SectionHead, SidebarView};
 use crate::app::describe::conversations::{has_unread, is_pinned};
-use crate::app::strings;
 use crate::model::Section;
 
 /// Fewest conversations that are divided into sections. A shorter list is read at a glance.
 const SECTIONED_MIN: usize = 6;
-
-/// The row above a section.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SectionHead {
-    /// The section below it.
-    pub section: Section,
-    /// True if the section lists only what needs attention.
-    pub is_folded: bool,
-    /// Number of conversations in the section.
-    pub count: usize,
-}
-
-impl SectionHead {
-    /// Name of the section.
-    pub fn title(self) -> &'static str {
-        match self.section {
-            Section::Favourites => strings::FAVOURITES.tr(),
-            Section::Rooms => strings::ROOMS.tr(),
-            Section::People => strings::PEOPLE.tr(),
-        }
-    }
-}
 
 impl<'a> SidebarView<'a> {
     /// Whether only unread conversations are listed.

@@ -5,7 +5,6 @@
 use wire::limits::NAME_CHARS_MAX;
 use wire::names::found_by;
 
-use super::sections::SectionHead;
 use crate::app::base::{Destination, Output, Reply, Request, Screen};
 use crate::app::calls::CallsPart;
 use crate::app::composer::Composers;
@@ -84,6 +83,28 @@ pub enum Listed<'a> {
     Room(&'a ListedRoom),
     /// Button that searches the messages for this text.
     Messages(&'a str),
+}
+
+/// The row above a section.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SectionHead {
+    /// The section below it.
+    pub section: Section,
+    /// True if the section lists only what needs attention.
+    pub is_folded: bool,
+    /// Number of conversations in the section.
+    pub count: usize,
+}
+
+impl SectionHead {
+    /// Name of the section.
+    pub fn title(self) -> &'static str {
+        match self.section {
+            Section::Favourites => strings::FAVOURITES.tr(),
+            Section::Rooms => strings::ROOMS.tr(),
+            Section::People => strings::PEOPLE.tr(),
+        }
+    }
 }
 
 impl<'a> Listed<'a> {

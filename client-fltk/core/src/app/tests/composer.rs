@@ -265,8 +265,8 @@ fn queued(key: u64, write: Write) -> Delta {
 fn queued_message_is_edited_in_its_place() {
     let write = |text: &str| Write::send(Target::Conversation(CHAT), text.into());
     let mut window = Window::opened(1);
-    window.receive([queued(3, write("frist")), queued(4, write("second"))]).type_text("draft");
-    assert_eq!(window.choose_in_row_menu(RowId::Outgoing(3), strings::EDIT_UNSENT.tr()).written(), Some("frist"));
+    window.receive([queued(3, write("hasty")), queued(4, write("second"))]).type_text("draft");
+    assert_eq!(window.choose_in_row_menu(RowId::Outgoing(3), strings::EDIT_UNSENT.tr()).written(), Some("hasty"));
     assert!(window.send("first").asked().contains(&&Command::Replace { key: 3, write: write("first") }));
     assert_eq!(window.written(), Some("draft"));
 

@@ -226,3 +226,25 @@ fn file_that_plays_elsewhere_stops_when_its_message_is_deleted() {
     assert!(!stops(window.receive([Delta::Deleted { conversation: CHAT, number: 1 }])));
     assert!(stops(window.receive([Delta::Deleted { conversation: CHAT, number: 2 }])));
 }
+
+#[test]
+fn album_has_one_progress() {
+    let picture = photo().cleaned.unwrap();
+    let files = Vec::from_iter(
+        (1..=3).map(|key| Attachment { content: Blob { key, ..picture.content.clone() }, ..picture.clone() }),
+    );
+    let references = References { files, ..References::default() };
+    let write = Write::Send { to: Target::Conversation(CHAT), text: "".into(), references };
+    let mut window = Window::opened(1);
+    window.receive([Delta::Queued(Outgoing {
+        key: 1,
+        seq: 0,
+        write,
+        created_ms: START_MS,
+        state: WriteState::Queued,
+    })]);
+
+    let cards = window.chat().cards(RowId::Outgoing(1));
+    assert_eq!(Vec::from_iter(cards.iter().map(|card| card.has_status)), [true, false, false]);
+    assert_eq!(cards[0].clone().press(), Compose::DetachAll(1).into());
+}

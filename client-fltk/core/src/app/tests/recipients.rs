@@ -40,6 +40,7 @@ fn created_with(user: u64) -> [Delta; 2] {
 fn people_list_reloads_after_a_search_and_after_an_outage() {
     let mut window = Window::with_messages(1);
     assert_eq!(patterns(window.input(Destination::Tab(Tab::People))), [""]);
+    assert_eq!(patterns(Window::logged_in().search("diaz cara")), ["diaz cara"]);
     assert_eq!(patterns(window.search("sa")), ["*sa*"]);
     assert_eq!(patterns(window.open(CHAT)), [""]);
     assert_eq!(patterns(window.search("s?m")), ["s?m"], "wildcards are kept");

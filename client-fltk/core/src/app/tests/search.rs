@@ -4,12 +4,12 @@ use std::assert_matches;
 
 use wire::v2::Request;
 
-use super::window::{Window, finds_people};
+use super::window::{Window, finds_people, lab, room_summary};
 use crate::app::panel::{Field, RowKind};
 use crate::app::{Cmd, Destination, Screen};
 use crate::command::Answer;
 use crate::model::tests::{BO, CHAT, ME, message, person};
-use crate::model::{Attachment, Blob, Details, Message, Person, References, Role};
+use crate::model::{Attachment, Blob, Delta, Details, Message, Person, References, Role, RoomSettings, Summary};
 
 fn search(typed: &str) -> Window {
     let mut window = Window::in_room(Role::Member);
@@ -78,6 +78,15 @@ fn pickers_write_the_filters_that_could_be_typed() {
     window.choose("Date").choose("Last 7 days");
     assert_matches!(window.reads()[..], [Request::Search(ref search)] if search.since_ms > 0 && search.until_ms == 0);
     assert!(window.form().fields[0].value.starts_with("key in:Lab from:u2 after:"), "{:?}", window.form().fields);
+}
+
+#[test]
+fn picked_conversation_is_searched_although_another_has_its_title() {
+    let mut window = search("key");
+    let room = RoomSettings { name: "“Lab”".into(), ..lab() };
+    window.receive([Delta::Conversation(Summary { conversation: CHAT + 1, ..room_summary(Role::Member, room) })]);
+    assert_eq!(asked(window.choose("Conversation").choose("“Lab”")), Some(("key", 0, CHAT + 1)));
+    assert_eq!(asked(window.choose("Conversation").choose("Conversation").choose("Lab")), Some(("key", 0, CHAT)));
 }
 
 /// An answer with a photo in message 1 and a table in message 2.

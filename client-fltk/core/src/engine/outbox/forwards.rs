@@ -1,5 +1,7 @@
 //! Forwards in the outbox: the copies of messages, and the comment that follows them.
 
+use wire::v2::Code;
+
 use crate::engine::local::Local;
 use crate::model::{Delta, Forwarding, Model, Outgoing, Refusal, Text, Write, WriteState};
 
@@ -23,7 +25,17 @@ pub(super) fn refusal_of_comment(model: &Model, key: u64) -> Option<Refusal> {
     })
 }
 
-/// Erases the text of the write with this key if it is a copy, because its original was deleted.
+/// The key and the refusal of the comment whose last copy was the write with the key `cancelled`.
+pub(super) fn comment_left_alone(model: &Model, cancelled: u64) -> Option<(u64, Refusal)> {
+    let next = model.outbox.range(cancelled..).next()?.1;
+    let Some(Forwarding::Comment { copies: count }) = next.write.forwarding() else { return None };
+    let is_alone =
+        next.state == WriteState::Queued && next.key - cancelled <= count && copies(model, next).next().is_none();
+    is_alone.then(|| (next.key, Refusal { code: Code::NoSuchMessage, text: "its forward was cancelled".to_owned() }))
+}
+
+/// Erases the text of a refused write if it is a copy. That text is somebody else's, and would outlive its deletion or the
+/// logout of this device.
 pub(super) fn erase_copy(local: &mut Local, key: u64) {
     let Some(mut outgoing) = local.model.outbox.get(&key).cloned() else { return };
     if let Write::Send { text, references, .. } = &mut outgoing.write

@@ -612,6 +612,24 @@ fn history_of_a_room_that_was_left_waits_for_its_erasures() {
 }
 
 #[test]
+fn comment_on_a_forward_that_is_cancelled_is_held() {
+    let mut client = Client::in_room(json!({}));
+    client.disconnect();
+    let to = model::Target::Conversation(ROOM);
+    let references = model::References {
+        forwarding: Some(model::Forwarding::Comment { copies: 1 }),
+        ..model::References::default()
+    };
+    client.command(Command::Write(model::Write::forward(to.clone(), (ROOM, 1), "secret".into())));
+    client.command(Command::Write(model::Write::Send { to, text: "see this".into(), references }));
+
+    let key = client.model.outgoing(ROOM).next().unwrap().key;
+    client.command(Command::Discard { key });
+    let states = Vec::from_iter(client.model.outgoing(ROOM).map(|it| it.state.clone()));
+    assert_matches!(states[..], [model::WriteState::Refused(_)]);
+}
+
+#[test]
 fn comment_on_a_forward_is_sent_only_after_it() {
     for is_refused in [false, true] {
         let mut client = Client::in_room(json!({}));
@@ -639,7 +657,7 @@ fn replaced_message_keeps_its_place() {
     let mut client = Client::in_room(json!({}));
     let write = |text: &str| model::Write::send(model::Target::Conversation(ROOM), text.into());
     client.disconnect();
-    client.command(Command::Write(write("frist")));
+    client.command(Command::Write(write("hasty")));
     client.command(Command::Write(write("second")));
     let key = *client.model.outbox.keys().next().unwrap();
     client.command(Command::Replace { key, write: write("first") });

@@ -228,6 +228,20 @@ fn thread_counts_and_keeps_everything_below_its_first_message() {
 }
 
 #[test]
+fn reply_to_a_reply_that_was_just_deleted_stays_in_the_thread() {
+    for mut talk in Talk::both("question") {
+        let (id, first, [ann, bob, _]) = (talk.id, talk.number, talk.users);
+        talk.state.accept(ann, ops::post(id, "answer", first, &[]));
+        talk.state.accept(ann, ops::delete(Chat::Id(id), vec![first + 1]));
+        talk.state.accept(bob, ops::post(id, "late", first + 1, &[]));
+        assert_eq!(
+            (talk.details(ann, first + 2).first_of_thread(), talk.details(ann, first).replies),
+            (Some(first), 1)
+        );
+    }
+}
+
+#[test]
 fn upgrade_adds_older_replies_to_their_threads() {
     let (mut f, [ann, bob]) = Fixture::at_version(VERSION_0_2, ["ann", "bob"]);
     let room = f.create_room(ann, PRIVATE, &[bob]);

@@ -22,13 +22,20 @@ impl From<FilterError> for Invalid {
     }
 }
 
-/// Splits a text into its words and its filters. `looked_up` are people whom a server has found for `from:`.
-pub(super) fn parse(text: &str, looked_up: &[Person], model: &Model) -> Result<MessageSearch, Invalid> {
+/// Splits a text into its words and its filters. `looked_up` are people whom a server has found for `from:`, and `picked`
+/// is a title with the conversation that the user means by it.
+pub(super) fn parse(
+    text: &str,
+    looked_up: &[Person],
+    picked: Option<&(String, u64)>,
+    model: &Model,
+) -> Result<MessageSearch, Invalid> {
     let id_of = |named: Named<'_>| match named {
         Named::Sender(typed) => {
             let name = typed.trim_matches('@');
             sender(name, looked_up, model).ok_or_else(|| Invalid::Sender(name.into()))
         }
+        Named::Conversation(typed) if let Some(&(_, id)) = picked.filter(|(title, _)| title == typed) => Ok(id),
         Named::Conversation(typed) => {
             let title = typed.trim_matches(['@', '#']);
             conversation(title, model).ok_or_else(|| Invalid::Filter(strings::unknown_conversation(&title)))

@@ -91,7 +91,8 @@ impl Recipient {
     }
 
     fn forward(&self, (source, number): (u64, u64), model: &Model) -> Command {
-        let text = messages::find(model, source, number).map(|message| message.text.clone()).unwrap_or_default();
+        let text = messages::find(model, source, number).map(|message| strings::with_files_described(&message.text));
+        let text = text.unwrap_or_default().into();
         Command::Write(Write::forward(self.target(model), (source, number), text))
     }
 

@@ -3,6 +3,8 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
+use wire::search::QUOTES;
+
 use crate::app::base::Output;
 use crate::app::context::Context;
 use crate::app::describe::{Avatar, conversations, people};
@@ -15,7 +17,7 @@ use crate::limits::DAY_MS;
 use crate::model::{Model, Person, is_provisional};
 
 /// Where a picker leaves its filter for the search, which takes it when it is on top again.
-pub(super) type Picked = Rc<Cell<Option<String>>>;
+pub(super) type Picked = Rc<Cell<Option<Pick>>>;
 
 /// A page that chooses one filter.
 pub(super) struct FilterPicker {
@@ -31,8 +33,25 @@ enum Choices {
     Days(String),
 }
 
-/// Chooses this filter.
-pub(super) struct Pick(String);
+/// A filter that the user has chosen.
+pub(super) struct Pick {
+    name: &'static str,
+    pub(super) value: String,
+    /// Id of the conversation that `value` names. Several may have that title.
+    pub(super) conversation: Option<u64>,
+}
+
+impl Pick {
+    fn new(name: &'static str, value: &str) -> Self {
+        Self { name, value: value.replace(QUOTES, ""), conversation: None }
+    }
+
+    /// The filter as it could be typed.
+    pub(super) fn word(&self) -> String {
+        let Self { name, value, .. } = self;
+        if value.contains(char::is_whitespace) { format!("{name}:\"{value}\"") } else { format!("{name}:{value}") }
+    }
+}
 
 impl FilterPicker {
     pub(super) fn of_senders(picked: Picked) -> Self {
@@ -48,18 +67,14 @@ impl FilterPicker {
         Self { choices: Choices::Days(String::new()), picked }
     }
 
-    fn choice(name: &str, value: &str) -> Press {
-        let value = if value.contains(char::is_whitespace) { format!("\"{value}\"") } else { value.to_owned() };
-        Self::press(Pick(format!("{name}:{value}")))
-    }
-
     fn conversation_rows(text: &str, model: &Model) -> Vec<Row> {
         let pattern = people::pattern(text);
         let mut ids = conversations::in_order(model);
         ids.retain(|&id| conversations::is_begun(model, id) && !is_provisional(id) && model.fits(id, &pattern));
         let row = |id| {
             let title = model.title(id);
-            Row::entry(Avatar::of_conversation(model, id), &title, "").on(Self::choice("in", &title))
+            Row::entry(Avatar::of_conversation(model, id), &title, "")
+                .on(Self::press(Pick { conversation: Some(id), ..Pick::new("in", &title) }))
         };
         if ids.is_empty() { vec![Row::text(strings::NO_MATCHES.tr())] } else { ids.into_iter().map(row).collect() }
     }
@@ -75,7 +90,7 @@ impl FilterPicker {
         let mut rows = vec![Row::button(strings::SEARCH_THIS_DAY.tr(), Press::Submit)];
         for (label, name, days_ago) in periods {
             let day = strings::typed_day(noon_ms.saturating_sub(days_ago * DAY_MS));
-            rows.push(Row::link(label.tr(), Self::choice(name, &day)));
+            rows.push(Row::link(label.tr(), Self::press(Pick::new(name, &day))));
         }
         rows
     }
@@ -93,8 +108,9 @@ impl Page for FilterPicker {
     fn describe(&self, cx: Context<'_>) -> Content {
         match &self.choices {
             Choices::Senders(people) => {
-                let row =
-                    |person: &Person| Row::person(cx.model, person, "").on(Self::choice("from", &person.username));
+                let row = |person: &Person| {
+                    Row::person(cx.model, person, "").on(Self::press(Pick::new("from", &person.username)))
+                };
                 let rows = people.rows(people.items().iter().map(row), strings::NO_MATCHES.tr());
                 Content::searchable(people.search_field(strings::FIND_PEOPLE.tr()), rows)
             }
@@ -123,7 +139,7 @@ impl Page for FilterPicker {
     fn submit(&mut self, _: Option<Field>, cx: Context<'_>, out: &mut Output) -> Option<Event> {
         let Choices::Days(text) = &self.choices else { return None };
         match strings::parse_day(text, 0) {
-            Some(time_ms) => self.update(Pick(format!("on:{}", strings::typed_day(time_ms))), cx, out),
+            Some(time_ms) => self.update(Pick::new("on", &strings::typed_day(time_ms)), cx, out),
             None => Some(Status::error_in(Field::Date, strings::DATE_FORMAT.tr()).into()),
         }
     }
@@ -132,8 +148,8 @@ impl Page for FilterPicker {
 impl Update for FilterPicker {
     type Input = Pick;
 
-    fn update(&mut self, Pick(filter): Pick, _: Context<'_>, _: &mut Output) -> Option<Event> {
-        self.picked.set(Some(filter));
+    fn update(&mut self, pick: Pick, _: Context<'_>, _: &mut Output) -> Option<Event> {
+        self.picked.set(Some(pick));
         Some(Event::Finish(None))
     }
 }

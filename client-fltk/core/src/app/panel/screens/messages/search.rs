@@ -24,6 +24,8 @@ pub(in crate::app::panel) struct Search {
     /// The request for the person whom `from:` names.
     sender_lookup: Request,
     picked: Picked,
+    /// The title and the id of the conversation that was picked last.
+    picked_conversation: Option<(String, u64)>,
 }
 
 pub(in crate::app::panel) enum Input {
@@ -35,7 +37,14 @@ pub(in crate::app::panel) enum Input {
 impl Search {
     pub(in crate::app::panel) fn new(scope: Scope, open: Option<u64>, text: &str) -> Self {
         let here = open.filter(|_| scope == Scope::Here);
-        Self { here, text: text.to_owned(), hits: None, sender_lookup: Request::default(), picked: Picked::default() }
+        Self {
+            here,
+            text: text.to_owned(),
+            hits: None,
+            sender_lookup: Request::default(),
+            picked: Picked::default(),
+            picked_conversation: None,
+        }
     }
 
     fn with_filter(&self, filter: &str) -> String {
@@ -67,7 +76,7 @@ impl Search {
     fn search(&mut self, looked_up: Option<&[Person]>, model: &Model, out: &mut Output) -> Option<Event> {
         self.sender_lookup = Request::default();
         let previous = self.hits.take();
-        match filters::parse(&self.text, looked_up.unwrap_or_default(), model) {
+        match filters::parse(&self.text, looked_up.unwrap_or_default(), self.picked_conversation.as_ref(), model) {
             Ok(search) if search == MessageSearch::default() => {}
             Ok(search) => {
                 let conversation = self.here.filter(|_| search.conversation == 0).unwrap_or(search.conversation);
@@ -116,8 +125,11 @@ impl Page for Search {
     }
 
     fn load(&mut self, cx: Context<'_>, out: &mut Output) -> Option<Event> {
-        if let Some(filter) = self.picked.take() {
-            return self.type_text(Field::Filter, self.with_filter(&filter), cx, out);
+        if let Some(pick) = self.picked.take() {
+            if let Some(id) = pick.conversation {
+                self.picked_conversation = Some((pick.value.clone(), id));
+            }
+            return self.type_text(Field::Filter, self.with_filter(&pick.word()), cx, out);
         }
         // Do not repeat a search that has succeeded, because that would discard all pages after the first.
         if self.hits.as_ref().is_some_and(|hits| !hits.is_incomplete()) {
