@@ -125,7 +125,7 @@ async function testUnanswered({ cluster, ann, cat }) {
   await ann.incoming.waitFor({ state: "detached" });
   await messages(ann.page).filter({ hasText: "Missed call" }).waitFor();
   const stored = await (await cluster.device("ann")).waitForText("cat", "📞 Missed call");
-  assert.deepEqual(stored.slice(-2), ["📞 Call", "📞 Missed call"]);
+  assert.deepEqual(stored.slice(-2), ["📞 Declined call", "📞 Missed call"]);
   assert.deepEqual(await ann.usage(), usage);
 }
 

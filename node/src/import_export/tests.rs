@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use chat_state::features::{Administer, BeginFile, Import, PostWebhook, PostWebhookWithMentions};
+use chat_state::message::Details;
 use chat_state::op::{EncodedOp, Prepare};
 use chat_state::resolve::Chat;
 use chat_state::state::Lookup as _;
@@ -177,10 +178,16 @@ fn view(reader: &StateReader, user: u64) -> impl PartialEq + std::fmt::Debug + u
         for message in messages.iter_mut().chain(&mut summary.newest) {
             [message.id, message.conversation, message.number, message.device, message.seq, message.details.changed] =
                 [0; 6];
-            let references = &mut message.details.references;
-            match &mut references.reply_to {
-                reply_to if *reply_to == 0 || numbers.contains(reply_to) => position(reply_to),
-                deleted => *deleted = u64::MAX,
+            let Details { references, thread, .. } = &mut message.details;
+            // An export lets a reply to a deleted reply answer the first message, so that it stays in its thread.
+            if *thread != 0 && !numbers.contains(&references.reply_to) {
+                references.reply_to = std::mem::take(thread);
+            }
+            for above in [&mut references.reply_to, thread] {
+                match above {
+                    above if *above == 0 || numbers.contains(above) => position(above),
+                    deleted => *deleted = u64::MAX,
+                }
             }
             for blob in
                 references.files.iter_mut().flat_map(|file| [&mut file.content].into_iter().chain(&mut file.preview))

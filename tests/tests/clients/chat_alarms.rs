@@ -231,16 +231,16 @@ fn alarm_that_was_reported_as_failed_is_never_sent_later() {
     // With a live connection, the alarm gets a sequence number and reaches the socket of the frozen server.
     let tail = Tail::start(&carol, &["tail", "--json"]);
     next_object(&tail.lines, "notice");
-    // This waits until the device has caught up.
-    run(&carol, "room list").done();
+    // Only an alarm for a room's id is sent without a sync.
+    let ship = column(&carol, "room list", "room", "conversation")[0].to_string();
     let node = &cluster.nodes[0];
     node.freeze();
 
     // This one goes first and alone, because the device gives the connection up after eight seconds.
-    let mut on_its_way = Raising::start(&carol, &["ship"]);
-    wait_until("the alarm to leave the device", || column(&carol, "outbox", "outgoing", "state") == ["sent"]);
+    let mut on_its_way = Raising::start(&carol, &[&ship]);
+    wait_until("the alarm to leave the device", || carol.has_write_in_flight());
     let mut timed_out = Raising::start(&ann, &["ship", "--timeout", "8s"]);
-    let mut interrupted = Raising::start(&bob, &["ship"]);
+    let mut interrupted = Raising::start(&bob, &[&ship]);
     let mut unqueued = Raising::start(&dave, &["ship"]);
     timed_out.wait_for_warning();
     for raising in [&mut interrupted, &mut on_its_way, &mut unqueued] {

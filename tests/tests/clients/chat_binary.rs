@@ -78,6 +78,12 @@ impl Ran {
 }
 
 impl Terminal {
+    /// Whether a write in the outbox has its sequence number, which it gets as it is sent.
+    pub(crate) fn has_write_in_flight(&self) -> bool {
+        let (_, model) = client_native::store::Store::open(&self.profile.join("profile.db")).unwrap();
+        model.outbox.values().any(|outgoing| outgoing.seq != 0)
+    }
+
     pub(crate) fn new(cluster: &Cluster, name: &'static str, node: usize) -> Self {
         Self { name, profile: cluster.profile(name), link: link(&cluster.nodes[node]).to_string() }
     }

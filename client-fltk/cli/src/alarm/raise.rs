@@ -18,7 +18,7 @@ use super::wait::{self, Raised};
 use crate::client::{Client, unexpected_answer};
 use crate::output::{CHAT, Output, warn};
 use crate::show::title;
-use crate::{CliError, input, json, room};
+use crate::{CliError, input, json, room, who};
 
 /// Time without a confirmation after which the user is told to warn people another way (docs/wire.md, section 32).
 const WARN_AFTER: Duration = Duration::from_millis(ALARM_WARNING_MS);
@@ -87,8 +87,12 @@ fn raise(
 ) -> Result<(Client, Raised), CliError> {
     let begun = Clock::start();
     let mut client = open()?;
-    // Only this device resolves the names of rooms, and they may have changed since it last synced.
-    client.connect_unless(room::alarm_room(&client, &args.room).is_ok())?;
+    // Only this device resolves the names of rooms, and they may have changed since it last synced. An id cannot, so its
+    // alarm need not wait for that.
+    let known = room::alarm_room(&client, &args.room).ok();
+    if known.is_none() || known != who::id(args.room.trim_start_matches('#')) {
+        client.connect_unless(known.is_some())?;
+    }
     let room = room::alarm_room(&client, &args.room)?;
     if begun.elapsed() >= client.timeout {
         return Err(client.unreachable());

@@ -29,7 +29,7 @@ use super::timeline::COLUMNS;
 use super::{QueryError, StateReader};
 use crate::tables::rooms::{MEMBERSHIP, ROOM, membership_at, room_at};
 use crate::tables::rows::{FLAGS, Prepared as _, credential_at, flags_at, sql, u64_at};
-use crate::tables::{admin, details, files, imports, records, rooms};
+use crate::tables::{admin, files, imports, records, rooms};
 
 /// Errors of an export.
 #[derive(Debug, thiserror::Error)]
@@ -124,6 +124,15 @@ type Emit<'e> = &'e mut dyn FnMut(Line) -> io::Result<()>;
 /// Selects the messages that are exported. Those of an account that is being erased count as deleted.
 const KEPT: &str = "deleted = 0 AND sender NOT IN (SELECT id FROM users WHERE erasing)";
 
+/// The message that a row of `details` answers in an export, in SQL. An import finds a thread through the originals, so a
+/// reply whose original is left out answers the first message of its thread.
+fn exported_original() -> String {
+    format!(
+        "iif(thread = 0 OR EXISTS (SELECT 1 FROM messages AS original
+             WHERE original.conversation = details.conversation AND original.number = reply_to AND {KEPT}), reply_to, thread)"
+    )
+}
+
 /// Translates the ids and numbers of a cluster into those of its export.
 struct Export<'c> {
     connection: &'c Connection,
@@ -147,12 +156,11 @@ impl<'c> Export<'c> {
     fn new(connection: &'c Connection) -> rusqlite::Result<Export<'c>> {
         let ids = |query: &str| connection.find_all(query, [], |row| u64_at(row, 0));
         let mut numbers = BTreeMap::<u64, Vec<u64>>::new();
+        let original = exported_original();
         let query = format!(
             "SELECT conversation, number FROM messages WHERE {KEPT}
-             UNION SELECT conversation, reply_to FROM details JOIN messages USING (conversation, number)
+             UNION SELECT conversation, {original} FROM details JOIN messages USING (conversation, number)
                  WHERE {KEPT} AND reply_to <> 0
-             UNION SELECT conversation, thread FROM details JOIN messages USING (conversation, number)
-                 WHERE {KEPT} AND thread <> 0
              UNION SELECT room, number FROM alarms
              UNION SELECT conversation, number FROM reports WHERE number <> 0
              ORDER BY 1, 2"
@@ -172,6 +180,12 @@ impl<'c> Export<'c> {
 
     fn person_at(&self, row: &Row<'_>, column: usize) -> rusqlite::Result<u64> {
         Ok(number_in(&self.users, u64_at(row, column)?))
+    }
+
+    /// See [`exported_original`].
+    fn original_of(&self, conversation: u64, number: u64) -> rusqlite::Result<u64> {
+        let query = format!("SELECT {} FROM details WHERE conversation = ?1 AND number = ?2", exported_original());
+        self.connection.count(&query, [conversation, number].map(sql))
     }
 
     fn position(&self, conversation: u64, number: u64) -> u64 {
@@ -351,10 +365,8 @@ impl<'c> Export<'c> {
                         .map(person)
                         .collect();
                     let person = person(sender);
-                    // An import finds the thread through the original, which a deleted one no longer tells.
-                    let is_cut_off =
-                        thread != 0 && details::read(self.connection, (id, reply_to), 0)?.references.reply_to == 0;
-                    let reply_to = self.position(id, if is_cut_off { thread } else { reply_to });
+                    let original = if thread == 0 { reply_to } else { self.original_of(id, number)? };
+                    let reply_to = self.position(id, original);
                     let files = self.files(files)?;
                     Line::Message(MessageLine {
                         conversation,

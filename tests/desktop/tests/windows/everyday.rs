@@ -66,14 +66,20 @@ fn misspelt_word_is_corrected_from_the_menu() {
     wait_until("the correction", || {
         window.press("Menu");
         hear(&reader, "Select all");
-        screenshot(&window, "spelling");
         // The dictionary may still be loading.
-        reader.press("freezer") || {
+        let is_offered = reader.elements().iter().any(|element| element.name == "freezer");
+        if !is_offered {
             window.press("Escape");
-            false
         }
+        is_offered
     });
+    window.press("Down");
+    window.press("Return");
     wait_until("the corrected draft", || draft(&two.profile) == "the freezer ");
+    window.press("End");
+    window.write("wrm ");
+    wait_until("the draft", || draft(&two.profile).ends_with("wrm "));
+    screenshot(&window, "spelling");
     window.quit();
 }
 

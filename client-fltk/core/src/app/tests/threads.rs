@@ -256,6 +256,9 @@ fn thread_that_is_opened_after_deletions_has_all_other_replies() {
     let mut window = conversation();
     window.receive([deleted(4), deleted(1)]).choose_in_row_menu(RowId::Message(5), strings::VIEW_THREAD.tr());
     assert_eq!(numbers(&window), [2, 5]);
+    // Without its first message there is no count, so a server is asked for further replies.
+    let nothing_new = Answer::Found { hits: Vec::new(), before: 0, indexing: 0, is_local: false, stale: false };
+    window.answer(|command| matches!(command.as_read(), Some(Request::Search(_))), Ok(nothing_new));
     assert!(window.chat().subtitle().ends_with(strings::FIRST_MESSAGE_DELETED.tr()));
 }
 

@@ -187,7 +187,8 @@ fn dismissed_report_about_a_room_that_nobody_has_named_names_it_in_the_audit_log
     let (mut f, []) = Fixture::with_users([]);
     f.operate(set_up(1));
     let cat = f.signup("cat");
-    f.accept(cat, op(SubmitReport { conversation: 1, number: 0, user: 0, reason: "rude", screenshots: Vec::new() }));
+    let about_room = SubmitReport { conversation: 1, number: 0, user: 0, reason: "rude", screenshots: Vec::new() };
+    assert_eq!(f.write(cat, op(about_room)), Outcome::Done);
     let report = f.number("SELECT id FROM reports");
     assert_eq!(f.operate(op(Administer::Resolve { report, delete: false })), Outcome::Done);
     assert_eq!(f.number("SELECT count(*) FROM audit WHERE room_name = 'General'"), 1);
