@@ -126,7 +126,8 @@ impl Composer {
             "Dead" | "Process" | "Backspace" => true,
             key => key.chars().count() == 1,
         };
-        let is_stray = is_on(".conversation *, .beside *") || (is_on("body") && self.ui.with(|app| !app.panel().is_open()));
+        let is_stray =
+            is_on(".conversation *, .beside *") || (is_on("body") && self.ui.with(|app| !app.panel().is_open()));
         let is_in_picker = is_on(&format!("{0}, {0} *", super::emoji::PICKER));
         if is_text && is_stray && !is_in_picker && !event.default_prevented() {
             self.field.get_untracked().inspect(|field| _ = field.focus());
